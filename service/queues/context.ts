@@ -7,6 +7,7 @@ import type { ServiceParts } from '../parts.ts'
 import type { QueueAccess } from './access.ts'
 import type { Queue } from './definition.ts'
 import type { Action } from './policies.ts'
+import type { RecentSends } from './results/recent-sends.ts'
 import type { QueueStore } from './store.ts'
 
 const APPLY_TIMEOUT_MS = 20_000
@@ -14,6 +15,7 @@ const APPLY_TIMEOUT_MS = 20_000
 export interface QueueContext extends ServiceParts {
   readonly store: QueueStore
   readonly access: QueueAccess
+  readonly recentSends: RecentSends
 }
 
 /** What background work has, which also runs on nodes without a service listener. */

@@ -61,10 +61,17 @@ function storeAll(
     messages,
     // The leader of a normal partition finds the duplicates of all priorities.
     (message) => placement.partitionOf(isUnique(message) ? 'normal' : message.priority, partitionKeyOf(queue, message)),
-    (index, part) =>
-      part.some(isUnique)
+    (index, part) => {
+      const sent = part.some(isUnique)
         ? sendUnique(context, { queue, placement, secret, caller }, index, part)
-        : sendPlain(context, placement.topic.name, index, part),
+        : sendPlain(context, placement.topic.name, index, part)
+      if (!queue.groups.some(({ hasResults }) => hasResults)) return sent
+      const indexOf = ({ priority }: Prepared) => (priority === 'normal' ? index : placement.beside(index, priority))
+      return sent.then((outcomes) => {
+        context.recentSends.note(placement.topic.id, part, outcomes, indexOf)
+        return outcomes
+      })
+    },
   )
 }
 

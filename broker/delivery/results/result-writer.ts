@@ -32,12 +32,15 @@ export interface Prepared {
   readonly index: number
   readonly token: string
   /** By offset. A job whose record is gone has no id. */
-  readonly ids: ReadonlyMap<number, Uint8Array>
+  readonly ids: ReadonlyMap<number, Buffer>
 }
 
+/** By offset. */
+export type StoredResults = ReadonlyMap<number, { readonly id: Buffer; readonly value: Uint8Array }>
+
 export class ResultWriter {
-  /** Is called once the results, which are by offset, are durable. */
-  onStored = (_share: SharePartition, _results: ReadonlyMap<number, Uint8Array>): void => {}
+  /** Is called once the results are durable. */
+  onStored = (_share: SharePartition, _results: StoredResults): void => {}
   readonly #parts: ResultWriterParts
 
   constructor(parts: ResultWriterParts) {
@@ -62,7 +65,7 @@ export class ResultWriter {
     return null
   }
 
-  async #idsOf(partition: Partition, entries: readonly LockChange[]): Promise<Map<number, Uint8Array>> {
+  async #idsOf(partition: Partition, entries: readonly LockChange[]): Promise<Map<number, Buffer>> {
     const { topic, index, log } = partition
     const offsets = entries.flatMap(({ offset }) => (offset >= 0 && offset < log.logEndOffset ? offset : []))
     const nextTurn = () => new TimeBudget(this.#parts.host, 'bulk', 'reading the ids of jobs').next()
@@ -81,14 +84,19 @@ export class ResultWriter {
    * take part, so that none overtakes an earlier one of its key.
    */
   store(share: SharePartition, { ids, token, ...target }: Prepared, successes: readonly LockChange[]): Promise<number> {
-    const results = new Map<number, Uint8Array>()
-    for (const { offset, result } of successes) if (result !== null && ids.has(offset)) results.set(offset, result)
-    const records = Array.from(results, ([offset, value]) => resultRecord(ids.get(offset)!, value))
+    const results: StoredResults = new Map(
+      successes.flatMap(({ offset, result: value }) => {
+        const id = ids.get(offset)
+        return value === null || id === undefined ? [] : [[offset, { id, value }] as const]
+      }),
+    )
+    const records = Array.from(results.values(), ({ id, value }) => resultRecord(id, value))
     const copy = { ...target, batch: buildBatch({ records }), isOversized: true }
     const offsets = successes.map(({ offset }) => offset)
     const stored = share.outbox!.finish(offsets, token, copy).then(({ errorCode, errorMessage }) => {
       if (errorCode !== ErrorCode.NONE) this.#onFailure(share.partition, errorMessage ?? errorName(errorCode))
       else {
+        // The waiters of the share partition would learn only that the jobs have ended, so they come second.
         this.onStored(share, results)
         share.wake()
       }

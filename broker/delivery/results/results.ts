@@ -35,7 +35,7 @@ export interface WatchedJob extends Place {
   readonly offset: number
 }
 
-type Wake = (result?: JobResult) => void
+type Wake = (id?: string, result?: JobResult) => void
 
 const keyOf = ({ groupId, topicId, index }: Place, offset: number): string => `${groupId} ${topicId} ${index} ${offset}`
 
@@ -54,9 +54,9 @@ export class Results {
     const late = failure(ErrorCode.REQUEST_TIMED_OUT)
     calls.serve(FindResult, (asked) => within(host.timers, CALL_TIMEOUT_MS, this.#findHere(asked), late))
     calls.serve(JobsChanged, ({ jobs, ...changed }) => {
-      for (const { offset, result } of jobs) {
+      for (const { offset, id, result } of jobs) {
         const decoded = result === null ? undefined : decodeResult(result)
-        for (const wake of this.#waiting.get(keyOf(changed, offset)) ?? []) wake(decoded)
+        for (const wake of this.#waiting.get(keyOf(changed, offset)) ?? []) wake(id, decoded)
       }
       return {}
     })
@@ -102,18 +102,18 @@ export class Results {
   }
 
   /**
-   * Resolves to the job's result as soon as that is stored. Resolves to undefined if the job has ended in another way
-   * or earlier, if its topic is gone, after `waitMs`, and when the signal aborts.
+   * Resolves to the result of the job with this id as soon as that is stored. Resolves to undefined if the record has
+   * ended in another way or earlier, if its topic is gone, after `waitMs`, and when the signal aborts.
    */
-  async wait(job: WatchedJob, waitMs: number, signal: AbortSignal): Promise<JobResult | undefined> {
+  async wait(job: WatchedJob, id: string, waitMs: number, signal: AbortSignal): Promise<JobResult | undefined> {
     const { host, metadata, calls } = this.#parts
     const endMs = host.clock.monotonic() + waitMs
     const key = keyOf(job, job.offset)
     const waiters = this.#waiting.getOrInsertComputed(key, () => new Set())
     let woken = Promise.withResolvers<void>()
     let result: JobResult | undefined
-    const wake: Wake = (stored) => {
-      result ??= stored
+    const wake: Wake = (storedId, stored) => {
+      if (storedId === id) result ??= stored
       woken.resolve()
     }
     const onAbort = () => wake()

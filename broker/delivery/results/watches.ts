@@ -9,6 +9,7 @@ import { type Body, privateCall } from '../../network/peers/private-calls.ts'
 import type { CancelledRecords } from '../cancel/cancelled-records.ts'
 import type { JobParts } from '../jobs/leader.ts'
 import type { SharePartition, ShareWaiter } from '../share/share-partition.ts'
+import type { StoredResults } from './result-writer.ts'
 
 /** A watch lasts for twice as long, at least. */
 export const RENEWAL_MS = 5000
@@ -24,7 +25,7 @@ const watchRequest = { ...place, offset: float64(), watcherId: int32() }
 export const WatchJob = privateCall('WatchJob', V0, watchRequest, { errorCode: int16(), hasEnded: bool() })
 
 /** A job with a result is done. For any other, the watcher has to ask again. */
-const changes = { ...place, jobs: array({ offset: float64(), result: bytes({ nullable: true }) }) }
+const changes = { ...place, jobs: array({ offset: float64(), id: string(), result: bytes({ nullable: true }) }) }
 export const JobsChanged = privateCall('JobsChanged', V0, changes, {})
 
 export class Watches {
@@ -40,7 +41,7 @@ export class Watches {
     })
   }
 
-  onStored(share: SharePartition, results: ReadonlyMap<number, Uint8Array>): void {
+  onStored(share: SharePartition, results: StoredResults): void {
     this.#watched.get(share)?.notify(results.keys(), results)
   }
 
@@ -112,11 +113,12 @@ class WatchedPartition implements ShareWaiter {
     if (this.#watches.size > 0) this.notify(this.#watches.keys().filter(this.#hasEnded))
   }
 
-  notify(offsets: Iterable<number>, results?: ReadonlyMap<number, Uint8Array>): void {
+  notify(offsets: Iterable<number>, results?: StoredResults): void {
     const byWatcher = new Map<number, Body<typeof changes>['jobs']>()
     for (const offset of offsets) {
       for (const watcherId of this.#watches.get(offset)?.watcherIds ?? []) {
-        byWatcher.getOrInsert(watcherId, []).push({ offset, result: results?.get(offset) ?? null })
+        const { id = '', value = null } = results?.get(offset) ?? {}
+        byWatcher.getOrInsert(watcherId, []).push({ offset, id: id.toString(), result: value })
       }
       this.#watches.delete(offset)
     }

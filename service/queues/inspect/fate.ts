@@ -131,11 +131,13 @@ export async function statusOfRecord(
   if (state === 'waiting' && !group.isBroadcast) return openStatus(run, String)
   const removals = decodeRemovals(deliveries.removals)
   const removed = removals?.ranges.find(({ firstOffset, lastOffset }) => firstOffset <= offset && offset <= lastOffset)
+  // A result also shows how the job has ended where the group has forgotten that, as after a restore.
+  const orResult = async (status: JobStatus) => (deliveries.hasResults && (await findResult?.())) || status
+  // A restore sets the group's position as a reset does.
+  if (removed?.cause === 'reset') return await orResult(REMOVED.reset)
   if (removed !== undefined) return REMOVED[removed.cause]
   const ageMs = context.services.host.clock.now() - Number(record.timestamp)
   const unrecorded = unknownStatus('The group is done with it, but has no record of how it has ended.')
-  // A result also shows how the job has ended where the group has forgotten that, as after a restore.
-  const orResult = async (status: JobStatus) => (deliveries.hasResults && (await findResult?.())) || status
   if (state !== 'acknowledged' && group.deadLetters !== null) {
     // A letter from before a reset says nothing of the deliveries since. One of release 0.7 has no count of resets.
     const isOfLastRun = ({ headers }: ConsumedRecord) =>

@@ -8,6 +8,7 @@ import type { ProjectCaller } from '../../caller.ts'
 import { invalid } from '../../errors.ts'
 import type { GroupIds } from '../access.ts'
 import { type QueueContext, topicImage } from '../context.ts'
+import { messagesOf } from '../delivery.ts'
 import { describeInGroup } from '../jobs/describe.ts'
 import type { JobStatus } from '../jobs/states.ts'
 import { resultRefusal } from './admission.ts'
@@ -15,6 +16,8 @@ import { doneWith } from './read.ts'
 
 /** For a job that is where it was before its last watch, such as one that is due and has yet to leave the inlet. */
 const IN_TRANSIT = { firstMs: 2, maxMs: 1000 }
+/** The job is looked for after this time, because the place of its send may be wrong, or the group may skip it. */
+const HINTED_WAIT_MS = 200
 
 export interface Waiting {
   readonly waitMs: number
@@ -34,6 +37,17 @@ export async function waitForJob(
   const target = await context.access.readyGroup(caller, 'ConsumeMessages', ids)
   const refusal = resultRefusal(context, target)
   if (refusal !== null) throw invalid(refusal)
+  const sent = context.recentSends.placeOf(id)
+  if (sent?.topicId === messagesOf(context, target).topicId) {
+    const result = await results.wait(
+      { ...sent, groupId: target.group.id },
+      id,
+      Math.min(waitMs, HINTED_WAIT_MS),
+      signal,
+    )
+    caller.confirm()
+    if (result !== undefined) return doneWith(result)
+  }
   const backoff = new Backoff(IN_TRANSIT)
   for (let watched = ''; ;) {
     const { status, open } = await describeInGroup({ context, caller, id }, target)
@@ -50,7 +64,7 @@ export async function waitForJob(
     const dueInMs = isDelayed ? status.next_at! - host.clock.now() : Infinity
     if (watched === JSON.stringify(job)) await sleep(host.timers, Math.ceil(Math.min(leftMs, backoff.next())))
     watched = JSON.stringify(job)
-    const result = await results.wait(job, Math.min(endMs - host.clock.monotonic(), dueInMs), signal)
+    const result = await results.wait(job, id, Math.min(endMs - host.clock.monotonic(), dueInMs), signal)
     caller.confirm()
     if (result !== undefined) return doneWith(result)
   }

@@ -165,6 +165,24 @@ await t.test('on three nodes', async (t) => {
     t.equal((await (await beginWait(short.group, unseen!))(45_000)).body.state, 'expired')
   })
 
+  await t.test("a wait right after its send gets its own job's result, and the counters agree at once", async (t) => {
+    const created = await cluster.createQueue({ priorities: true })
+    const { queue, group } = created
+    await finish(created, { result: 0 })
+    const messages = ['normal', 'high', 'normal', 'high', 'low'].map((priority, body) => ({ body, priority }))
+    const sent = await cluster.ok('POST', `${queue}/messages`, { messages, return_id: true, request_id: 'one' })
+    const waits = Promise.all(sent.messages.map(({ id }) => cluster.begin('GET', `${group}/jobs/${id}/wait`)))
+    for (let left = messages.length; left > 0; left--) {
+      const [{ handler, message }] = await jobs.receive(group, 1)
+      await ack(group, [{ handler, status: 'success', result: message.body }])
+    }
+    t.has((await cluster.counters(queue))[0], { available: 0 })
+    t.strictSame(
+      (await cluster.complete(waits)).map(({ body }) => body.result),
+      [0, 1, 2, 3, 4],
+    )
+  })
+
   await t.test('progress is that of the running attempt', async (t) => {
     const { queue, group } = await cluster.createQueue({})
     const [id] = await jobs.send(queue, { body: 1 })
@@ -348,6 +366,7 @@ await t.test('results are encrypted, backed up and restored as their queue is', 
     alterConfigs(asOperator(), topicResource(created.topic), { 'milena.encryption.enable': 'true' }),
   )
   const id = await finish(created, { result: 'TOP SECRET' })
+  await jobs.wait(1000)
   t.not(cluster.nodes.filesWith(1, 'IN THE CLEAR').length, 0)
   t.strictSame(cluster.nodes.filesWith(1, 'TOP SECRET'), [])
   await cluster.complete(callBackups(asOperator(), 'take'))

@@ -26,6 +26,8 @@ import { queueStateBatches, stateBatches } from '../in-flight/stored-runs.ts'
 import type { DeadLetter, DeadLetters } from './dead-letters.ts'
 
 const RETRY = { firstMs: 20, maxMs: 2000 }
+/** The jobs that are finished within this time share their last write, so that it delays few others' fsyncs. */
+const GATHER_MS = 20
 
 /** The members of SharePartition that its outbox uses. */
 interface Owner {
@@ -54,6 +56,8 @@ export interface OutboxParts {
 export class Outbox {
   readonly #parts: OutboxParts
   #isWritingLetters = false
+  /** The jobs that are finished with results, and whose stored state still has their tokens. */
+  readonly #finished: StateBatch[] = []
   /** The loaded runs whose tokens are not closed yet. */
   readonly #inDoubt: Set<InFlightRun>
 
@@ -84,7 +88,11 @@ export class Outbox {
   finish(offsets: readonly number[], token: string, copy: Copy): Promise<CopyResult> {
     const runs = this.#parts.records.leave(rangesOf(offsets), FINISHING + token)
     const appended = this.#append(runs, token, copy)
-    this.#parts.track(appended.then((result) => this.#conclude(runs, result)))
+    this.#parts.track(
+      appended.then(({ errorCode }) =>
+        errorCode === ErrorCode.NONE ? this.#completeSoon(runs) : this.#keep(runs, true),
+      ),
+    )
     return appended
   }
 
@@ -149,7 +157,7 @@ export class Outbox {
     if (this.#isFenced || !mayLeave()) return copyResult(ErrorCode.OFFSET_NOT_AVAILABLE)
     const runs = records.leave(ranges, token)
     const result = await this.#append(runs, token, copy)
-    await this.#conclude(runs, result)
+    await (result.errorCode === ErrorCode.NONE ? this.#complete(runs) : this.#keep(runs, true))
     return result
   }
 
@@ -158,10 +166,6 @@ export class Outbox {
     if (saved.errorCode !== ErrorCode.NONE) return saved
     const result = await this.#parts.copySender.append(token, copy)
     return result.errorCode !== ErrorCode.NONE && (await this.#isStored(token)) ? saved : result
-  }
-
-  #conclude(runs: readonly InFlightRun[], { errorCode }: CopyResult): Promise<void> {
-    return errorCode === ErrorCode.NONE ? this.#complete(runs) : this.#keep(runs, true)
   }
 
   /** Waits for the target however long that takes. False also once the share partition is fenced. */
@@ -174,17 +178,32 @@ export class Outbox {
     return false
   }
 
-  /** The write is repeated, because the target does not keep the evidence of a copy for ever. */
   async #complete(runs: readonly InFlightRun[]): Promise<void> {
-    const { host, share, records, tracker, write } = this.#parts
+    const { share, records, tracker } = this.#parts
     tracker.note(stateBatches(runs.filter((run) => run.isMoving && !isFinishing(run))), 'moved')
     for (const run of runs) records.archive(run)
-    const batches = stateBatches(runs)
+    await this.#saveEnded(stateBatches(runs))
+    records.advance()
+    share.wake()
+  }
+
+  async #completeSoon(runs: readonly InFlightRun[]): Promise<void> {
+    const { host, records } = this.#parts
+    const isFirst = this.#finished.length === 0
+    for (const run of runs) records.archive(run)
+    this.#finished.push(...stateBatches(runs))
+    records.advance()
+    if (!isFirst) return
+    await sleep(host.timers, GATHER_MS)
+    await this.#saveEnded(this.#finished.splice(0).sort((a, b) => a.firstOffset - b.firstOffset))
+  }
+
+  /** The write is repeated, because the target does not keep the evidence of a copy for ever. */
+  async #saveEnded(batches: readonly StateBatch[]): Promise<void> {
+    const { host, write } = this.#parts
     for (const backoff = new Backoff(RETRY); !this.#isFenced && (await write(batches)) !== ErrorCode.NONE;) {
       await sleep(host.timers, backoff.next())
     }
-    records.advance()
-    share.wake()
   }
 
   /** If the write fails, the next leader closes the token again, with the same result. */

@@ -29,7 +29,7 @@ import type { SelectionFilter } from '../selection.ts'
 import { type Acknowledgement, acknowledgementFault } from './acknowledgement.ts'
 import type { AcquiredRecords, Acquisition, FetchedBatches, Lock, Selection } from './acquisition.ts'
 import { acquireAgain, acquiredRanges, newRuns, type Span } from './batch-acquisition.ts'
-import { type InFlightRun, isAvailable, isCompleted, NOBODY, InFlightRun as Run } from './in-flight-run.ts'
+import { type InFlightRun, isAvailable, isCompleted, isFinishing, NOBODY, InFlightRun as Run } from './in-flight-run.ts'
 import { InFlightRuns, listedCount, MAX_LISTED_DELIVERIES } from './in-flight-runs.ts'
 import { RestoredAttempts } from './restored-attempts.ts'
 import { type RetryPolicy, retryDelayMs } from './retry-delay.ts'
@@ -183,8 +183,11 @@ export class InFlightRecords {
 
   /** The completed records above the start offset (KIP-1226), which do not count towards the lag. */
   deliveryCompleteCount(): number {
+    let count = this.counts.finishing + this.counts.completed + this.cancelledAhead
+    // The write of such a run's token is the last before its acknowledgement is confirmed.
+    for (const run of this.leaving) if (isFinishing(run)) count += run.count
     // A gap in the log counts too, and may exceed the 32 bits of the stored field.
-    return Math.min(this.counts.finishing + this.counts.completed + this.cancelledAhead, 2 ** 31 - 1)
+    return Math.min(count, 2 ** 31 - 1)
   }
 
   /** The first offset from `offset` on that is available, or that was never fetched and is not cancelled. */
