@@ -17,8 +17,18 @@
 //
 //   dist/broker/index.cjs, index.d.cts
 //   dist/jobs/index.d.cts
+//   dist/jobs/package.json         makes that folder the package milena-jobs
 
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { dirname, join, relative, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { gunzipSync } from 'node:zlib'
@@ -169,6 +179,29 @@ if (process.argv.includes('--package')) {
     write: true,
   }).catch(() => process.exit(1))
   for (const folder of ['broker', 'jobs']) writeFileSync(join(dist, folder, 'index.d.cts'), commonJsTypes(folder))
+  writeFileSync(join(dist, 'jobs', 'package.json'), jobsManifest())
+  copyFileSync(join(root, 'LICENSE'), join(dist, 'jobs', 'LICENSE'))
+  copyFileSync(join(root, 'jobs', 'README.md'), join(dist, 'jobs', 'README.md'))
+}
+
+/** The folder is packed as it is, so both packages have the same files. */
+function jobsManifest() {
+  const { version, license, type, private: isPrivate, engines } = JSON.parse(readFileSync(join(root, 'package.json')))
+  const imported = { types: './index.d.ts', default: './index.js' }
+  const required = { types: './index.d.cts', default: './index.cjs' }
+  const manifest = {
+    name: 'milena-jobs',
+    version,
+    description: "Sends and runs the jobs of Milena's queues",
+    license,
+    type,
+    private: isPrivate,
+    engines,
+    main: required.default,
+    types: imported.types,
+    exports: { '.': { require: required, ...imported }, './package.json': './package.json' },
+  }
+  return `${JSON.stringify(manifest, null, 2)}\n`
 }
 
 /** A CommonJS declaration file cannot re-export values from an ES module, so each export is declared anew. */
@@ -185,10 +218,9 @@ function commonJsTypes(folder) {
       if (!allAreTypes && !isType) lines.push(`export declare const ${name}: typeof milena.${name}`)
       // A class is a value and a type. A function, whose name begins in lower case, is only a value.
       if (!/^[A-Z]/.test(name)) continue
-      // A generic type has one parameter, such as <Body = unknown>.
-      const generic = file && new RegExp(`^export \\w+ ${name}(<(\\w+)[^>]*>)`, 'm').exec(read(file))
-      const [parameter, argument] = generic ? [generic[1], `<${generic[2]}>`] : ['', '']
-      lines.push(`export type ${name}${parameter} = milena.${name}${argument}`)
+      // The parameters of a generic type are plain, such as <Body = unknown, Result = unknown>.
+      const parameters = (file && new RegExp(`^export \\w+ ${name}(<[^>]*>)`, 'm').exec(read(file))?.[1]) ?? ''
+      lines.push(`export type ${name}${parameters} = milena.${name}${parameters.replaceAll(/ = [^,>]*/g, '')}`)
     }
   }
   return `${lines.join('\n')}\n`

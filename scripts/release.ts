@@ -3,6 +3,7 @@
 //   milena-VERSION-linux-x64.tar.gz     the whole program with Node and etcd, which archive.ts describes
 //   milena-VERSION-linux-arm64.tar.gz
 //   milena-VERSION.tgz                  the npm package
+//   milena-jobs-VERSION.tgz             its library for jobs, as a package without dependencies
 //   helm/milena-VERSION.tgz             the Helm chart
 //   SHA256SUMS                          for `sha256sum --check`
 //
@@ -70,6 +71,12 @@ function buildPackage(): string {
   return file
 }
 
+/** Follows `buildPackage`. */
+function buildJobsPackage(): string {
+  pack(join(root, 'dist', 'jobs'))
+  return `milena-jobs-${version}.tgz`
+}
+
 /** A packed chart is only an archive of its folder, so Helm is not needed. */
 function buildChart(): string {
   const charts = join(root, 'deploy', 'helm')
@@ -83,9 +90,9 @@ function buildChart(): string {
 
 async function buildAll(): Promise<string[]> {
   const chart = buildChart()
-  const npmPackage = buildPackage()
+  const npmPackages = [buildPackage(), buildJobsPackage()]
   const archives = await Promise.all(cpus.map((cpu) => buildArchive(folder, cpu, GZIP_LEVEL.release)))
-  return [...archives, npmPackage, chart]
+  return [...archives, ...npmPackages, chart]
 }
 
 async function buildOnly(cpu: string): Promise<string[]> {

@@ -1,15 +1,16 @@
-// The package as users get it, from `npm run release` and from a git URL: installed into an empty project and used
+// The packages as users get them, from `npm run release` and from a git URL: installed into an empty project and used
 // there, without this repository and its development dependencies. The git URL installs HEAD, not uncommitted
 // changes.
 
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { Kafka, logLevel } from 'kafkajs'
+import { sum } from '../../../protocol/sum.ts'
 import { until } from '../../harness/until.ts'
 import { expect, type Report, run, type Target } from '../harness.ts'
 import { checkArchive } from './archive.ts'
@@ -20,6 +21,7 @@ const INSTALL_TIMEOUT_MS = 600_000
 const QUIETLY = ['--prefer-offline', '--no-audit', '--no-fund', '--loglevel=error']
 const readJson = (...path: string[]) => JSON.parse(readFileSync(join(...path), 'utf8'))
 const { version } = readJson(root, 'package.json')
+const MAX_JOBS_SIZE = 300_000
 
 /** As Jest loads a package: CommonJS, dynamic imports refused, and an Error that is not Node's. */
 const REQUIRED = `
@@ -88,6 +90,7 @@ import { Broker, type BrokerOptions, ConfigError } from 'milena'
 const options: BrokerOptions = { properties: { 'num.partitions': '3' } }
 export const started: Promise<Broker> = Broker.start(options)
 export const bootstrap: Promise<string> = started.then((broker) => broker.bootstrap)
+export const forJobs: Promise<WorkerOptions> = started.then((broker) => ({ connection: broker.jobsConnection }))
 export const isFault = (error: unknown): error is ConfigError => error instanceof ConfigError
 // @ts-expect-error: it is a text, and not just anything.
 export const port: Promise<number> = started.then((broker) => broker.bootstrap)
@@ -122,12 +125,12 @@ const JOBS_IMPORTS = {
 const TYPED_JOBS = `
 import { type Job, PostponeJob, Queue, ServiceError, Worker, type WorkerOptions } from 'milena/jobs'
 type Mail = { to: string }
-const workerOptions: Promise<WorkerOptions> = started.then((broker) => ({ connection: broker.jobsConnection }))
+export const workerOptions: WorkerOptions = { concurrency: 2 }
 const queue: Queue<Mail> = new Queue<Mail>('mail')
 export const id: Promise<string> = queue.send({ to: 'ada' }, { delayMs: 1 })
 export const worker: Worker<Mail> = new Worker('mail', (job: Job<Mail>) => job.body.to.length)
 worker.on('completed', (job) => job.body.to.length)
-export const others = [workerOptions, new PostponeJob(1)]
+export const postponed = new PostponeJob(1)
 export const statusOf = (error: unknown) => error instanceof ServiceError && error.status
 // @ts-expect-error: the body has another type.
 queue.send({ to: 1 })
@@ -154,6 +157,7 @@ export async function suite(_target: Target, report: Report): Promise<void> {
     await checkArchive(report, folder)
     await report.check('npm pack: is installed', () => install(packed, tarball))
     await checkUse(report, 'npm pack', packed)
+    await checkJobsPackage(report, join(folder, `milena-jobs-${version}.tgz`), join(folder, 'jobs'), packed)
     await report.check('a global installation has the tested dependencies', async () => {
       const prefix = join(folder, 'global')
       await run('npm', ['install', '--global', '--prefix', prefix, ...QUIETLY, tarball])
@@ -175,7 +179,7 @@ async function release(folder: string): Promise<void> {
     timeoutMs: INSTALL_TIMEOUT_MS,
   })
   const name = `milena-${version}.tgz`
-  const files = [`milena-${version}-linux-${process.arch}.tar.gz`, name, `helm/${name}`]
+  const files = [`milena-${version}-linux-${process.arch}.tar.gz`, name, `milena-jobs-${version}.tgz`, `helm/${name}`]
   const checked = await run('sha256sum', ['--check', 'SHA256SUMS'], { cwd: folder })
   assert.deepEqual(
     checked.split('\n'),
@@ -211,7 +215,9 @@ async function checkUse(report: Report, source: string, cwd: string): Promise<vo
     assert.equal((await run(node, [milena, '--version'])).trim(), version)
     expect(await run(node, [milena, '--help']), /milena serve/)
   })
-  await report.check(`${source}: npx milena serve serves a client, and stops at Ctrl-C`, () => serveByNpx(cwd))
+  await report.check(`${source}: npx milena serve serves a client and the README's examples, and stops at Ctrl-C`, () =>
+    serveByNpx(cwd, (env) => runReadme(cwd, env)),
+  )
   await report.check(`${source}: the manual's example passes, and its process ends`, async () => {
     await run('npm', ['install', ...QUIETLY, '@platformatic/kafka@2'], { cwd, timeoutMs: INSTALL_TIMEOUT_MS })
     writeFileSync(join(cwd, 'letters.test.mjs'), manualExample())
@@ -233,26 +239,80 @@ async function checkUse(report: Report, source: string, cwd: string): Promise<vo
     }
   })
   await report.check(`${source}: has types for modules of both kinds`, async () => {
-    const modules = join(root, 'node_modules')
-    const types = ['--types', 'node', '--typeRoots', join(modules, '@types')]
-    const files = ['typed.mts', 'typed.cts'].map((name) => join(cwd, name))
     // Importing a name that has no declaration is an error.
     const names = Object.keys(await import('../../../broker/index.ts')).map((name) => `${name} as Exported${name}`)
-    for (const file of files) writeFileSync(file, `${TYPED}${TYPED_JOBS}export { ${names.join(', ')} } from 'milena'\n`)
-    const tsc = join(modules, 'typescript', 'bin', 'tsc')
-    const options = ['--ignoreConfig', '--noEmit', '--strict', '--target', 'es2022', '--module', 'node16']
-    await run(node, [tsc, ...options, ...types, ...files])
+    await checkTypes(cwd, `${TYPED}${TYPED_JOBS}export { ${names.join(', ')} } from 'milena'\n`)
   })
 }
 
+/** The node and its commands come from the project `withBroker`. */
+async function checkJobsPackage(report: Report, tarball: string, cwd: string, withBroker: string): Promise<void> {
+  const renamed = (code: string) => code.replaceAll('milena/jobs', 'milena-jobs')
+  await report.check('milena-jobs: is installed alone, and is small', async () => {
+    await install(cwd, tarball)
+    assert.deepEqual(globSync('**/node_modules/*', { cwd }), [join('node_modules', 'milena-jobs')])
+    const sizes = globSync('node_modules/milena-jobs/*', { cwd }).map((path) => statSync(join(cwd, path)).size)
+    assert.ok(sum(sizes) < MAX_JOBS_SIZE, `it has ${sum(sizes)} bytes`)
+  })
+  await report.check("milena-jobs: runs its own and the README's example, with import and with require", () =>
+    serveByNpx(withBroker, async (variables) => {
+      const printed = await run('npx', ['--no', 'milena', 'jobs-env', '--json'], { cwd: withBroker, env: variables })
+      const runExample = (name: string, code: string) => {
+        writeFileSync(join(cwd, name), code)
+        return run(node, [name], { cwd, env: JSON.parse(printed) })
+      }
+      const imported = renamed(blockWith('README.md', 'new Worker('))
+      const required = `(async () => {${imported.replace(/^import (.*) from (.*)/, 'const $1 = require($2)')}})()`
+      assert.equal(await runExample('mail.mjs', imported), blockWith('README.md', 'writing to milena').trim())
+      assert.equal(await runExample('mail.cjs', required), blockWith('README.md', 'writing to milena').trim())
+      const own = blockWith(join(cwd, 'node_modules', 'milena-jobs', 'README.md'), 'new Worker(')
+      assert.equal(await runExample('own.mjs', own), 'writing to milena@example.com')
+    }),
+  )
+  await report.check('milena-jobs: has types for modules of both kinds', async () => {
+    const names = Object.keys(await import('../../../jobs/index.ts')).map((name) => `${name} as Exported${name}`)
+    await checkTypes(cwd, renamed(`${TYPED_JOBS}export { ${names.join(', ')} } from 'milena/jobs'\n`))
+  })
+}
+
+async function checkTypes(cwd: string, code: string): Promise<void> {
+  const modules = join(root, 'node_modules')
+  const types = ['--types', 'node', '--typeRoots', join(modules, '@types')]
+  const files = ['typed.mts', 'typed.cts'].map((name) => join(cwd, name))
+  for (const file of files) writeFileSync(file, code)
+  const tsc = join(modules, 'typescript', 'bin', 'tsc')
+  const options = ['--ignoreConfig', '--noEmit', '--strict', '--target', 'es2022', '--module', 'node16']
+  await run(node, [tsc, ...options, ...types, ...files])
+}
+
+/** The first block of code on a page that has this text. */
+function blockWith(page: string, text: string): string {
+  const blocks = readFileSync(resolve(root, page), 'utf8').matchAll(/^```\w*\n(.*?)^```$/gms)
+  return Array.from(blocks, ([, code]) => code!).find((code) => code.includes(text)) ?? assert.fail(`no ${text}`)
+}
+
 function manualExample(): string {
-  const blocks = readFileSync(join(root, 'docs/start/install.md'), 'utf8').matchAll(/^```js\n(.*?)^```$/gms)
-  const example = Array.from(blocks, ([, code]) => code!).find((code) => code.includes('Broker.start('))
-  assert.ok(example !== undefined && /^ +assert\b/m.test(example), 'the manual has an example with an assertion')
+  const example = blockWith('docs/start/install.md', 'Broker.start(')
+  assert.match(example, /^ +assert\b/m)
   return example
 }
 
-async function serveByNpx(cwd: string): Promise<void> {
+/** The README is written for a clone, whose `./milena` is a project's `npx milena`. */
+async function runReadme(cwd: string, env: Variables): Promise<void> {
+  const runBlock = (text: string) => {
+    const commands = blockWith('README.md', text).replaceAll('./milena', 'npx --no milena')
+    return run('bash', ['-eo', 'pipefail', '-c', commands], { cwd, env })
+  }
+  expect(await runBlock('milena produce'), /^Dear Milena$/m)
+  writeFileSync(join(cwd, 'mail.js'), blockWith('README.md', 'new Worker('))
+  await run('npm', ['pkg', 'set', 'type=module'], { cwd })
+  assert.equal(await runBlock('node mail.js'), blockWith('README.md', 'writing to milena').trim())
+}
+
+/** With which commands reach a node. */
+type Variables = Readonly<Record<string, string>>
+
+async function serveByNpx(cwd: string, use: (variables: Variables) => Promise<void>): Promise<void> {
   // --no: a command that is missing from the project is an error, and not fetched from the registry.
   const args = ['--no', 'milena', 'serve', '--listen', '127.0.0.1:0', '--service', '127.0.0.1:0']
   // A process group of its own lets a signal reach npx and the broker together, as one from a terminal does.
@@ -278,6 +338,14 @@ async function serveByNpx(cwd: string): Promise<void> {
     await until("the console's address", () => /the console .*http:\S+/.test(output))
     const page = await fetch(/the console .*(http:[\d/.:]+)/.exec(output)![1]!)
     expect(await page.text(), /<title>Milena</)
+    await use({
+      MILENA_BOOTSTRAP: address!,
+      MILENA_SERVICE: new URL(page.url).origin,
+      // Commands read this file by themselves only at the default port.
+      MILENA_USER: 'admin',
+      MILENA_PASSWORD: readFileSync(join(cwd, 'data', 'milena-admin-password'), 'utf8').trim(),
+      XDG_CONFIG_HOME: cwd,
+    })
     process.kill(-npx.pid!, 'SIGINT')
     await until('the stop', () => isClosed)
     expect(output, /^milena has stopped$/m)
