@@ -6,8 +6,8 @@
 //
 // The blocks of a page run in one shell, in order, and the first command that fails ends the page. The shell starts in
 // an empty directory in which `npm start`, `npm run cluster`, `./milena`, `milena`, `npx milena` and the package's
-// exports work, and in which the Kafka and SQS clients are installed. It has a network of its own with loopback alone,
-// so the default ports are free, and every process that it starts ends with it.
+// exports work, and in which the Kafka and SQS clients and OpenTelemetry are installed. It has a network of its own
+// with loopback alone, so the default ports are free, and every process that it starts ends with it.
 //
 // A comment on the line before a block changes how the block is run:
 //
@@ -32,7 +32,7 @@ import { Child } from '../harness/child.ts'
 import { milenaCommand } from './built.ts'
 import { expect, Report } from './harness.ts'
 import { forgetAwsSettings } from './sqs/environment.ts'
-import { sqsModules } from './sqs/install.ts'
+import { npmModules, sqsModules } from './sqs/install.ts'
 
 const PAGES = [
   'README.md',
@@ -57,6 +57,7 @@ const PAGES = [
 
 /** A reference assumes a running node. Each of these gets one, and then the commands that it takes for granted. */
 const REFERENCES: Readonly<Record<string, () => string>> = {
+  'docs/guides/recipes.md': () => '',
   'docs/reference/cli.md': () =>
     'echo one | milena produce orders\nmilena profiles set other --bootstrap 127.0.0.1:9092',
   'docs/reference/delay-and-views.md': () => '',
@@ -189,6 +190,7 @@ function prepare(scratch: string): string {
   symlinkSync(modules, join(clone, 'node_modules'))
   mkdirSync(join(scratch, 'node_modules'))
   symlinkSync(join(checkout, 'node_modules', '@platformatic'), join(scratch, 'node_modules', '@platformatic'))
+  symlinkSync(join(tracingModules, '@opentelemetry'), join(scratch, 'node_modules', '@opentelemetry'))
   const { name, type, exports, scripts } = JSON.parse(readFileSync(join(checkout, 'package.json'), 'utf8'))
   const { start, cluster } = scripts
   writeFileSync(join(clone, 'package.json'), JSON.stringify({ name, type, exports, scripts: { start, cluster } }))
@@ -233,6 +235,7 @@ async function runPage(page: string, scratch: string): Promise<void> {
 
 const { values: options, positionals } = parseArgs({ options: { print: { type: 'boolean' } }, allowPositionals: true })
 const modules = await sqsModules()
+const tracingModules = await npmModules(join(import.meta.dirname, 'tracing'))
 forgetAwsSettings()
 const report = new Report('manual')
 for (const page of positionals.length > 0 ? positionals : [...PAGES, ...Object.keys(REFERENCES)]) {
