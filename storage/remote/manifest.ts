@@ -1,4 +1,4 @@
-// What one partition has in the bucket. docs/reference/formats.md has the layout.
+// What one partition has in the bucket. docs/internals/formats.md has the layout.
 //
 // The manifest is an entry of the catalog, and an object counts only once the manifest refers to it. To keep that entry
 // small, every FANOUT extents of one level are moved to a page in the bucket, which is an extent of the next level:
