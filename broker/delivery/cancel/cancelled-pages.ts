@@ -47,12 +47,11 @@ export function pagesOf(cancelled: SortedOffsets, changed: readonly number[], re
 export const revisionOf = ({ deliveryCount, attempt }: StateBatch): number =>
   Math.max(0, deliveryCount - 1) * REVISION_MODULUS + (attempt?.revision ?? 0)
 
-/** The cancelled offsets of a page or of a plain batch. null for a page of another format. */
+/** The cancelled offsets of a page or of a plain batch. null for a page of another format, or without its list. */
 export function offsetsIn({ firstOffset, lastOffset, deliveryState, attempt }: StateBatch): number[] | null {
   if (deliveryState === ARCHIVED)
     return Array.from({ length: lastOffset - firstOffset + 1 }, (_, at) => firstOffset + at)
-  // A coordinator that runs Kafka drops the attempt.
-  const text = attempt?.reason ?? FORMAT
+  const text = attempt?.reason ?? ''
   if (!text.startsWith(FORMAT)) return null
   const offsets: number[] = []
   let offset = 0

@@ -40,13 +40,21 @@ export class DueIndex {
   readonly #partition: Partition
   readonly #cancelled: CancelledRecords
   readonly #memory: PoolHolder
+  readonly #onCancelledEntry: (offset: number) => void
   readonly #heap = new DueHeap()
   /** Only `add` changes it, so a run always ends beyond the cursor that was stored before its last entry was added. */
   #maxHeapCount = RUN_ENTRIES
   #runs: RunReader[] = []
   #heapStart = 0
 
-  constructor(host: Host, partition: Partition, cancelled: CancelledRecords, memory: PoolHolder) {
+  constructor(
+    host: Host,
+    partition: Partition,
+    cancelled: CancelledRecords,
+    memory: PoolHolder,
+    onCancelledEntry: (offset: number) => void,
+  ) {
+    this.#onCancelledEntry = onCancelledEntry
     this.#host = host
     this.#partition = partition
     this.#cancelled = cancelled
@@ -86,7 +94,7 @@ export class DueIndex {
     heap.push(due, offset, size)
     const lacksRoom = heap.isAtCapacity && heap.count >= MIN_HEAP_ENTRIES && this.#room() < heap.size
     this.#maxHeapCount = lacksRoom ? heap.count : RUN_ENTRIES
-    if (!this.#cancelled.has(offset)) this.#tally(due, 1)
+    this.#enter(due, offset)
   }
 
   /** Removes the entries that `accept` takes, earliest first. Returns the first one that is left. */
@@ -179,7 +187,7 @@ export class DueIndex {
         else if (waiting.length > 0) return false
       }
       while (run.first !== null && !isWaiting(run.first)) run.removeFirst()
-      for (const { due, offset } of waiting) if (!this.#cancelled.has(offset)) this.#tally(due, 1)
+      for (const { due, offset } of waiting) this.#enter(due, offset)
       this.#runs.push(run)
       this.#heapStart = endOffset
       return true
@@ -188,6 +196,11 @@ export class DueIndex {
       logger.info('delay: a run of the index is built again', { reason: error.message })
       return false
     }
+  }
+
+  #enter(due: number, offset: number): void {
+    if (this.#cancelled.has(offset)) this.#onCancelledEntry(offset)
+    else this.#tally(due, 1)
   }
 
   #tally(due: number, change: 1 | -1): void {

@@ -207,6 +207,7 @@ export class Forwarder implements PartitionWatcher {
     const { cursor, intent } = this.#progress
     if (intent !== null) await this.#append(intent, MAX_BATCH_SIZE, null)
     this.#checkRunning()
+    this.#keys.onMoved(cursor)
     await this.selector.open(cursor, () => this.#isStopped)
   }
 
@@ -240,12 +241,13 @@ export class Forwarder implements PartitionWatcher {
         hasMoved = true
       }
       hasMoved ||= step.droppedCount > 0 || this.selector.cursor.seen > this.#progress.cursor.seen
+      hasMoved ||= host.clock.monotonic() >= this.#forgetAtMs
       if (hasMoved && host.clock.monotonic() >= checkpointAt) {
         await this.#checkpoint()
         checkpointAt = host.clock.monotonic() + CHECKPOINT_MS
         hasMoved = false
       }
-      const untilCheckpoint = hasMoved ? checkpointAt - host.clock.monotonic() : Infinity
+      const untilCheckpoint = (hasMoved ? checkpointAt : this.#forgetAtMs) - host.clock.monotonic()
       await this.#sleep(step.offsets.length > 0 ? 0 : Math.min(step.nextAt - earliestTime(host.clock), untilCheckpoint))
     }
   }
@@ -271,13 +273,19 @@ export class Forwarder implements PartitionWatcher {
 
   /** A cancelled record and its cancellation are kept for as long as its de-duplication id may count. */
   #age(): void {
-    const { host, metadata } = this.#parts
-    const { topic, log } = this.move.source
-    const atMs = host.clock.monotonic()
-    if (this.#cancelled.offsets.length === 0) return
-    if (atMs - this.#ages.atMs < signedIdRetentionMs(metadata.image, topic)) return
-    this.#ages = { agedEnd: this.#ages.end, end: log.logEndOffset, atMs }
-    if (this.selector instanceof InletSelector) this.selector.forgetDropped()
+    const atMs = this.#parts.host.clock.monotonic()
+    if ((this.#cancelled.offsets.length === 0 && this.#forgetAtMs === Infinity) || atMs < this.#periodEndMs) return
+    this.#ages = { agedEnd: this.#ages.end, end: this.move.source.log.logEndOffset, atMs }
+    if (this.selector instanceof InletSelector) this.selector.passed.endPeriod()
+  }
+
+  get #periodEndMs(): number {
+    return this.#ages.atMs + signedIdRetentionMs(this.#parts.metadata.image, this.move.source.topic)
+  }
+
+  /** On the monotonic clock; Infinity if no cancellation waits for that. */
+  get #forgetAtMs(): number {
+    return this.selector instanceof InletSelector && !this.selector.passed.isEmpty ? this.#periodEndMs : Infinity
   }
 
   async #store(intent: Intent | null, cursor = this.selector.cursor): Promise<void> {

@@ -16,6 +16,7 @@ import type { CancelledRecords } from '../cancel/cancelled-records.ts'
 import { idAt, readStoredId } from '../jobs/message-id.ts'
 import { type DueEntry, isBefore } from './due-heap.ts'
 import { DueIndex } from './due-index.ts'
+import { PassedCancellations } from './passed-cancellations.ts'
 import type { Selector, Step } from './selector.ts'
 import { type SourceRecord, scan, stableEnd } from './source-log.ts'
 
@@ -26,6 +27,7 @@ const MIN_ROOM = 256
 
 export class InletSelector implements Selector {
   readonly index: DueIndex
+  readonly passed: PassedCancellations
   cursor = NO_PROGRESS.cursor
   readonly #host: Host
   readonly #partition: Partition
@@ -33,15 +35,14 @@ export class InletSelector implements Selector {
   readonly #addsIds: boolean
   /** Below the cursor's `seen` while the index is being built again. -1 before `open`. */
   #indexedEnd = -1
-  /** The cancelled records that were passed since the last call of `forgetDropped`, and in the period before. */
-  #dropped: { recent: number[]; older: number[] } = { recent: [], older: [] }
 
   constructor(host: Host, partition: Partition, cancelled: CancelledRecords, memory: PoolHolder) {
     this.#host = host
     this.#partition = partition
     this.#cancelled = cancelled
     this.#addsIds = isQueueInlet(partition.topic)
-    this.index = new DueIndex(host, partition, cancelled, memory)
+    this.passed = new PassedCancellations(cancelled)
+    this.index = new DueIndex(host, partition, cancelled, memory, (offset) => this.passed.onWaiting(offset))
   }
 
   get hasIndexedAll(): boolean {
@@ -55,6 +56,7 @@ export class InletSelector implements Selector {
 
   async open(cursor: Cursor, isStopped: () => boolean): Promise<void> {
     this.cursor = cursor
+    this.passed.onOpen(cursor.seen)
     this.#indexedEnd = await this.index.open(cursor, isStopped)
   }
 
@@ -68,6 +70,7 @@ export class InletSelector implements Selector {
     }
     await this.#readNew(step)
     if (!this.#isRebuilt) return
+    this.passed.onRebuilt()
     const now = earliestTime(this.#host.clock)
     let last: Pick<Cursor, 'due' | 'offset'> = this.cursor
     const next = index.takeWhile((entry) => {
@@ -90,12 +93,6 @@ export class InletSelector implements Selector {
     this.index.shrinkRuns(floor)
   }
 
-  /** The cursor must be stored. A long delay holds the log's start, so cancellations cannot wait for that to move. */
-  forgetDropped(): void {
-    this.#cancelled.forget(this.#dropped.older)
-    this.#dropped = { recent: [], older: this.#dropped.recent }
-  }
-
   /** A message without a stored id keeps the one that it has had in the inlet. */
   convert({ key, value, offset, timestamp, encodedHeaders: stored }: SourceRecord): RecordInput {
     const { topic, index, log } = this.#partition
@@ -112,7 +109,7 @@ export class InletSelector implements Selector {
   #release(step: Step, { due, offset, size }: DueEntry): boolean {
     const isCancelled = this.#cancelled.has(offset)
     if (!(isCancelled ? step.drop() : step.add(offset, this.#addsIds ? size + ID_HEADER_SIZE : size))) return false
-    if (isCancelled) this.#dropped.recent.push(offset)
+    if (isCancelled) this.passed.add(offset)
     else step.dueTimes.push(due)
     return true
   }

@@ -188,6 +188,8 @@ t.test('a cancellation that is being forgotten lets no job run, whenever a node 
   const { queue, topic, group } = await cluster.createQueue({ partition_count: 1, deduplication_window: 1 })
   const leaderId = () => nodes.services(1).metadata.image.topics.byName(`${topic}.delayed`).partitions[0].leader
   await jobs.send(queue, { body: 'holds the start', delay_ms: 300 * DAY_MS })
+  const [late] = await jobs.send(queue, { body: 'cancelled', delay_ms: 300 * DAY_MS })
+  await jobs.cancel(queue, late!)
   const kept: string[] = []
   for (let round = 0; round < 40; round++) {
     const bodies = ['a', 'b', 'c', 'd'].map((letter) => `${round}${letter}`)
@@ -195,16 +197,15 @@ t.test('a cancellation that is being forgotten lets no job run, whenever a node 
     const results = await jobs.cancel(queue, ...ids.slice(1))
     kept.push(...bodies.filter((_body, at) => results[at - 1] !== 'cancelled'))
     await jobs.wait(random.between(0, 2000))
-    if (round % 8 !== 7 || round > 32) continue
+    if (round % 8 !== 7) continue
     await cluster.startNode(random.chance(0.7) ? leaderId() : random.between(1, 3))
     await jobs.wait(15_000)
   }
   await jobs.wait(10_000)
   t.strictSame(await jobs.drain(group), kept.sort())
   const { shares, replicas } = nodes.services(leaderId())
-  const { length } = shares.cancelledIn(replicas.partition(`${topic}.delayed`, 0)!).offsets
-  t.ok(length < 160 - kept.length, `${length} cancellations are left`)
-  t.equal((await cluster.ok('GET', queue)).cancelled_messages, 160 - kept.length)
+  t.strictSame(shares.cancelledIn(replicas.partition(`${topic}.delayed`, 0)!).offsets, [1], 'only the late one is left')
+  t.equal((await cluster.ok('GET', queue)).cancelled_messages, 161 - kept.length)
 })
 
 t.test('a bad delay is refused with its reason, and its request stores nothing', async (t) => {
@@ -260,7 +261,7 @@ t.test('a delay of more than seven days is refused while a node of release 0.8 i
   const long = [{ delay_ms: 7 * DAY_MS + 1 }, { delay_time: timeIn(8 * DAY_MS) }].map((one) => ({ body: 1, ...one }))
   for (const message of long) t.match(await refusalOf(queue, message), /^400 .*needs all nodes to be upgraded/)
   await t.rejects(produce(topic, 'dms.delay.ms', 8 * DAY_MS), /needs all nodes to be upgraded/)
-  const ids = await jobs.send(queue, ...[1, 2, 3].map((body) => ({ body, delay_ms: 7 * DAY_MS })))
+  const ids = await jobs.send(queue, ...[1, 2, 3, 4].map((body) => ({ body, delay_ms: 7 * DAY_MS })))
   const stored = async () => {
     const { metadata, shareState } = cluster.nodes.services(1)
     const { id: topicId, partitions } = metadata.image.topics.byName(`${topic}.delayed`)
@@ -271,9 +272,13 @@ t.test('a delay of more than seven days is refused while a node of release 0.8 i
   await jobs.cancel(queue, ids[0]!)
   t.strictSame(await stored(), [[0, 0]], 'a cancellation is stored as release 0.8 reads it')
   await cluster.startNode(2)
+  await cluster.nodes.stop(2)
+  await jobs.cancel(queue, ids[1]!)
+  t.strictSame(await stored(), [[0, 1]], 'also while an upgraded node is fenced')
+  await cluster.startNode(2)
   await jobs.wait(2000)
-  await jobs.cancel(queue, ids[2]!)
-  t.strictSame(await stored(), ['1:0,2'])
+  await jobs.cancel(queue, ids[3]!)
+  t.strictSame(await stored(), ['1:0,1,2'])
   await jobs.send(queue, ...long)
   await produce(topic, 'dms.delay.ms', 8 * DAY_MS)
   t.equal((await cluster.ok('GET', queue)).delayed_messages, 4)

@@ -115,4 +115,5 @@ await t.test('a later page wins although its revision exceeds 32 bits, and anoth
   t.strictSame([offsetsIn(later!), revisionOf(later!), rest], [[5, 7], 2 ** 31, []])
   t.equal(later!.attempt!.reason, '1:5,2')
   t.equal(offsetsIn({ ...later!, attempt: { ...later!.attempt!, reason: '2:5,2' } }), null)
+  t.equal(offsetsIn({ ...later!, attempt: undefined }), null, 'nor is a page whose list Kafka has dropped')
 })
