@@ -29,8 +29,12 @@ function inResults(file: string, original: string, broken: string) {
 }
 
 export const QUEUE_MUTATIONS = {
-  'results: one that was returned survives a power failure': {
-    ...inResults('broker/delivery/copy/target.ts', 'await whenCommitted(host, partition, result.lastOffset + 1)', '0'),
+  'results: their topic is fsynced': {
+    ...inResults(
+      'service/queues/reconcile/resources.ts',
+      'MAX_LARGE_BATCH_SIZE, true)',
+      'MAX_LARGE_BATCH_SIZE, false)',
+    ),
     faults: ['blackout'],
   },
   'results: no job is done without its result': inResults(
