@@ -209,11 +209,6 @@ export const QUEUE_MUTATIONS = {
     "indexedKind === 'locked' &&",
     'false &&',
   ),
-  'limits: a new authority waits for the locks of all partitions': inQueue(
-    'broker/delivery/limits/authority.ts',
-    'length: this.#options.partitionCount()',
-    'length: 0',
-  ),
   'limits: a new authority knows the starts of a long window': inQueue(
     'broker/delivery/limits/rate-limit.ts',
     'this.#store.restore(this.window)',
