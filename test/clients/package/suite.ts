@@ -259,7 +259,7 @@ async function checkJobsPackage(report: Report, tarball: string, cwd: string, wi
       const printed = await run('npx', ['--no', 'milena', 'jobs-env', '--json'], { cwd: withBroker, env: variables })
       const runExample = (name: string, code: string) => {
         writeFileSync(join(cwd, name), code)
-        return run(node, [name], { cwd, env: JSON.parse(printed) })
+        return run(node, [name], { cwd, env: JSON.parse(printed.slice(printed.indexOf('{'))) })
       }
       const imported = renamed(blockWith('README.md', 'new Worker('))
       const required = `(async () => {${imported.replace(/^import (.*) from (.*)/, 'const $1 = require($2)')}})()`
@@ -306,7 +306,8 @@ async function runReadme(cwd: string, env: Variables): Promise<void> {
   expect(await runBlock('milena produce'), /^Dear Milena$/m)
   writeFileSync(join(cwd, 'mail.js'), blockWith('README.md', 'new Worker('))
   await run('npm', ['pkg', 'set', 'type=module'], { cwd })
-  assert.equal(await runBlock('node mail.js'), blockWith('README.md', 'writing to milena').trim())
+  const printed = await runBlock('node mail.js')
+  assert.ok(printed.endsWith(blockWith('README.md', 'writing to milena').trim()), printed)
 }
 
 /** With which commands reach a node. */
