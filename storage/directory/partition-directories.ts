@@ -18,6 +18,7 @@ import {
 import { Log } from '../log/log.ts'
 import type { LogConfig } from '../log/log-config.ts'
 import { readTopicId, removeUnreadableTopicId, topicIdText } from '../log/partition-metadata.ts'
+import { completeBatches } from '../log/recovery/batch-completion.ts'
 import { JOURNALED_BATCHES, lowerNotedCleanedOffset, STRAY_NOTE, writeStrayNote } from '../set-aside/stray-log.ts'
 import { isForeign } from './claimed-directory.ts'
 import type { DirectoryState } from './directory-state.ts'
@@ -202,7 +203,7 @@ export class PartitionDirectories {
     if (topicId === null) return
     const batches = [...batchesOf(journal.entriesOf(topicId, partition))]
     if (batches.length > 0) replaceFile(disk, directory, JOURNALED_BATCHES, bytesOf(batches))
-    runBlocking(journal.completeBatches(topicId, partition, directory))
+    runBlocking(completeBatches(disk, directory, journal.batchEndsOf(topicId, partition)))
   }
 
   /**

@@ -31,7 +31,7 @@ import { DiskError } from '../../../host/disk.ts'
 import { type Coroutine, runBlocking } from '../../../host/scheduling/coroutines.ts'
 import type { StorageEnvironment } from '../../environment.ts'
 import { SyncPacer } from '../commit/sync-pacer.ts'
-import { completeBatches } from './batch-ends.ts'
+import type { BatchEnd } from './batch-ends.ts'
 import type { FormerLog, JournalEntry } from './journal-contents.ts'
 import { JournalErasure } from './journal-erasure.ts'
 import { JournalFiles } from './journal-files.ts'
@@ -111,9 +111,9 @@ export class Journal implements PreallocationOwner {
     return this.#recovery.entriesOf(topicId, partition)
   }
 
-  /** Call it before anything reads the files of a log that may have entries. Throws DiskError. */
-  completeBatches(topicId: string, partition: number, directory: string): Coroutine {
-    return completeBatches(this.#environment.host.disk, directory, this.#recovery.batchEndsOf(topicId, partition))
+  /** They must be in the log's files before anything reads those. */
+  batchEndsOf(topicId: string, partition: number): readonly BatchEnd[] {
+    return this.#recovery.batchEndsOf(topicId, partition)
   }
 
   /** The logs that have entries of the previous run. */

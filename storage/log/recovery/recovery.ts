@@ -19,7 +19,7 @@
 // (LogSync.recovered). One fsync after the other takes seven seconds for 5,000 logs.
 //
 // A gap between two segments ends the log too, unless compaction has made it (recovery-gaps.ts). The journal completes
-// batches before the scan (batch-ends.ts), and its records past the log end are replayed after it (journal-replay.ts).
+// batches before the scan (batch-completion.ts), and its later records are replayed after it (journal-replay.ts).
 //
 // There may be a gigabyte to scan, so recovery is a coroutine that frees the event loop while the thread pool reads.
 
@@ -47,6 +47,7 @@ import type { LogOptions } from '../log-options.ts'
 import { readTopicId } from '../partition-metadata.ts'
 import { marked, syncIfMarked } from '../removal/truncation-mark.ts'
 import { completeSwaps } from '../swap/swap-files.ts'
+import { completeBatches } from './batch-completion.ts'
 import { keepMissingStart } from './missing-start.ts'
 import { type GapEvidence, isGapOfCompaction, syncUpToLastGap } from './recovery-gaps.ts'
 import { keepEnd, keepUnreplayed, type RecoveredLog } from './recovery-set-aside.ts'
@@ -118,7 +119,7 @@ export function* loadLog(given: LogOptions): Coroutine<LoadedLog> {
   const { recoveryPoint = 0, logStartOffset = 0, cleanShutdown = false, journal, topicId, partition } = given
   snapshots.range = { logStartOffset }
   const isInJournal = journal !== undefined && topicId !== undefined && !cleanShutdown
-  if (isInJournal) yield* journal.completeBatches(topicId, partition, directory)
+  if (isInJournal) yield* completeBatches(environment.host.disk, directory, journal.batchEndsOf(topicId, partition))
   const journaled = isInJournal ? journal.entriesOf(topicId, partition) : (given.journaled ?? [])
   const gapsAllowedBelow = cleanShutdown ? Number.POSITIVE_INFINITY : Math.max(recoveryPoint, given.cleanedOffset ?? 0)
   const knownEndOffset = Math.max(recoveryPoint, given.highWatermark ?? 0, given.lostEndOffset ?? 0)

@@ -5,6 +5,7 @@ import { buildBatch } from '../../../protocol/records/builder.ts'
 import { checkpointText, writeFile } from '../../../storage/checkpoint.ts'
 import { LogCleaner } from '../../../storage/cleaner/log-cleaner.ts'
 import { defaultLogConfig } from '../../../storage/log/log-config.ts'
+import { completeBatches } from '../../../storage/log/recovery/batch-completion.ts'
 import { CLEANER } from '../logs.ts'
 import { LARGE, listener, segmentPath, setUp } from './busy-log.ts'
 import { append, id, losePower, open, record, valuesOf } from './journal/journaled-logs.ts'
@@ -101,7 +102,7 @@ t.test('the end of a batch is not joined to a start that differs', async (t) => 
   const size = fileSize()
   node.disk.flipBit(segmentPath, size - 1, 0)
   const { journal } = open(node).directory
-  for (const step of journal.completeBatches(id, 0, '/data/topic-0')) step.inLoop()
+  for (const step of completeBatches(node.host.disk, '/data/topic-0', journal.batchEndsOf(id, 0))) step.inLoop()
   t.same([size % BLOCK_SIZE, fileSize()], [0, size])
 })
 
@@ -120,7 +121,7 @@ t.test('a batch is completed behind a damaged one', async (t) => {
   losePower(node)
   node.disk.flipBit(segmentPath, 16, 6)
   const { journal } = open(node).directory
-  for (const step of journal.completeBatches(id, 0, '/data/topic-0')) step.inLoop()
+  for (const step of completeBatches(node.host.disk, '/data/topic-0', journal.batchEndsOf(id, 0))) step.inLoop()
   t.equal(fileSize(), size)
 })
 
