@@ -27,7 +27,7 @@ import { layoutOnEnabling } from './priorities.ts'
 import { checkSettings, type QueueSettings, settingsOf, wholeHours } from './settings.ts'
 import { checkSqsGroup } from './sqs-group.ts'
 import { withTags } from './tags.ts'
-import { checkTopicConfigs } from './topic-check.ts'
+import { checkTopics } from './topic-check.ts'
 
 /** AWS has no limit on queues, and its users give most of theirs a dead letter queue. */
 const SQS_QUOTA = 1000
@@ -136,7 +136,7 @@ export async function changeQueue(
 ): Promise<Queue> {
   await context.services.catalog.sync()
   const queue = await context.access.queue(caller, 'ChangeSettings', id)
-  await checkTopicConfigs(context, queue, changed(context, caller, queue, change))
+  await checkTopics(context, queue, changed(context, caller, queue, change))
   return await redefine(context, caller, 'ChangeSettings', id, (next) => ({
     ...changed(context, caller, next, change),
     ...(change.deduplicationWindowMs !== undefined && { idsExpiredUntilMs: idsExpiredUntilMs(context, next) }),

@@ -28,7 +28,7 @@ export class AdminFailure extends Error {
   override readonly name = 'AdminFailure'
 }
 
-/** The controller has found a request invalid, so repeating it changes nothing until something else has changed. */
+/** The controller cannot grant a request, so repeating it changes nothing until something else has changed. */
 export class AdminRefusal extends AdminFailure {}
 
 interface Result {
@@ -36,8 +36,20 @@ interface Result {
   readonly errorMessage?: string | null
 }
 
-export const isRefusal = ({ errorCode }: Result): boolean =>
-  errorCode === ErrorCode.INVALID_CONFIG || errorCode === ErrorCode.POLICY_VIOLATION
+const REFUSALS: readonly number[] = [
+  ErrorCode.INVALID_CONFIG,
+  ErrorCode.POLICY_VIOLATION,
+  ErrorCode.INVALID_REPLICATION_FACTOR,
+]
+
+export const isRefusal = ({ errorCode }: Result): boolean => REFUSALS.includes(errorCode)
+
+/** A request of CreatePartitions. */
+export const growthRequest = (name: string, count: number, validateOnly = false) => ({
+  topics: [{ name, count, assignments: null }],
+  timeoutMs: TIMEOUT_MS,
+  validateOnly,
+})
 
 /** A resource of IncrementalAlterConfigs, with the wanted configs that differ from this node's metadata. */
 export function configChanges({ metadata }: ServicePort, resourceType: number, resourceName: string, wanted: Configs) {
@@ -90,8 +102,7 @@ export class Admin {
   }
 
   async #grow({ name, id }: TopicImage, count: number): Promise<void> {
-    const request = { topics: [{ name, count, assignments: null }], timeoutMs: TIMEOUT_MS, validateOnly: false }
-    const response = await this.#client.send(this.#caller(id), 'CreatePartitions', request)
+    const response = await this.#client.send(this.#caller(id), 'CreatePartitions', growthRequest(name, count))
     this.#expect(`adding partitions to ${name}`, response?.results, ErrorCode.INVALID_PARTITIONS)
     // The groups are started in the partitions that this node knows.
     await this.catchUp()

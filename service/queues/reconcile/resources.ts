@@ -70,9 +70,9 @@ export function wantedTopics(queue: Queue, canBeTiered = false, mayEndStandstill
     }),
     ...(isFair !== null && { 'milena.fair.enable': isFair ? 'true' : null }),
   }
-  const minPartitionCount = PRIORITIES.length * partitionsPerPriority
+  const partitionCount = PRIORITIES.length * partitionsPerPriority || queue.partitionCount
   return [
-    { name: topicOf(queue), partitionCount: minPartitionCount || queue.partitionCount, minPartitionCount, configs },
+    { name: topicOf(queue), partitionCount, minPartitionCount: hasPriorities ? partitionCount : 0, configs },
     ...queue.groups.flatMap((group) => groupTopics(queue, group)),
   ]
 }
