@@ -6,7 +6,7 @@ import { BROKER, messageIdOf } from '../../../../broker/api/service-port.ts'
 import { hasCode } from '../../../../client/errors.ts'
 import type { ConsumedRecord, OutgoingRecord, RecordHeader } from '../../../../client/records/record.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import { ONLY_GROUP_HEADER } from '../../../../protocol/records/queue-headers.ts'
+import { ONLY_GROUP_HEADER, PRIORITY_HEADER } from '../../../../protocol/records/queue-headers.ts'
 import type { ProjectCaller } from '../../../caller.ts'
 import { clientFailure } from '../../../http/client-failure.ts'
 import { badRequest, DMS_ERROR } from '../../../http/failure.ts'
@@ -29,6 +29,7 @@ import {
 import { shortText } from '../../../queues/message-format.ts'
 import type { Action } from '../../../queues/policies.ts'
 import { Placement, priorityOf } from '../../../queues/priorities.ts'
+import { settingsOf } from '../../../queues/settings.ts'
 import { ImportQuery, importLines } from '../../milena/messages/import.ts'
 import { previewOf } from '../../milena/messages/present.ts'
 import { exportResponse, messageResponse } from '../../milena/messages/read.ts'
@@ -122,7 +123,7 @@ export function browseRoutes(context: QueueContext): Route[] {
       handle: async ({ caller, params, query, rawBody }) => {
         const queue = await access.readyQueue(caller, 'ProduceMessages', params.queue_id)
         const placement = new Placement(context, queue)
-        const adapt = (record: OutgoingRecord) => placed(placement, withoutForeignGroup(queue, record))
+        const adapt = (record: OutgoingRecord) => placed(queue, placement, withoutForeignGroup(queue, record))
         const kafka = localClient.as({ ...BROKER, confirm: caller.confirm })
         try {
           const count = await importLines(services, kafka, topicOf(queue), rawBody, query, adapt)
@@ -143,10 +144,16 @@ function withoutForeignGroup({ groups }: Queue, record: OutgoingRecord): Outgoin
   return { ...record, headers: record.headers?.filter((header) => !isForeign(header)) }
 }
 
-/** The line may come from the dead letters, or from a queue with other partitions. */
-function placed(placement: Placement, record: OutgoingRecord): OutgoingRecord {
-  if (!placement.hasAllPriorities) return record
+/**
+ * The line may come from the dead letters, or from a queue with other partitions. A queue without priorities takes it
+ * as a normal message, because its own export can have priorities: from an earlier time, or from dead letters.
+ */
+function placed(queue: Queue, placement: Placement, record: OutgoingRecord): OutgoingRecord {
   const { partition, key = null, headers = [] } = record
+  if (!placement.hasAllPriorities) {
+    if (settingsOf(queue).hasPriorities) return record
+    return { ...record, headers: headers.filter((header) => header.key !== PRIORITY_HEADER) }
+  }
   const priority = priorityOf({ headers })
   const index = partition === undefined ? placement.partitionOf(priority, key) : placement.beside(partition, priority)
   return { ...record, partition: index }
