@@ -161,7 +161,6 @@ export class Queue<Body = unknown, Result = unknown> {
         priorities,
         groups,
       })
-      return true
     } catch (error) {
       if (!(error instanceof ServiceError && error.code === QUEUE_EXISTS)) throw error
       if ((maxAttempts ?? backoffMs ?? priorities) === undefined) return false
@@ -171,6 +170,12 @@ export class Queue<Body = unknown, Result = unknown> {
       const message = `The queue ${this.name} exists with other settings: ${differences.join('; ')}. ${advice}`
       throw new ServiceError(message, { status: error.status!, code: QUEUE_EXISTS })
     }
+    // A node of 0.8 ignores the field.
+    if (priorities && !(await this.#call<ShownQueue>(this.#path)).priorities) {
+      const advice = 'Upgrade all nodes, and turn them on with `milena queues update`.'
+      throw new ServiceError(`The queue ${this.name} was created without priorities. ${advice}`, { status: 201 })
+    }
+    return true
   }
 
   /** Resolves to the job's id once it is stored. However often the request has to be repeated, it stores one job. */

@@ -5,7 +5,7 @@ import t from 'tap'
 import { until } from '../harness/until.ts'
 import { startSetting } from './setting.ts'
 
-const { connection, rest, newQueue, newWorker } = await startSetting(t)
+const { connection, rest, newQueue, newWorker, newProxy } = await startSetting(t)
 
 t.test(
   'a queue that exists takes priorities after one change, and refuses only the jobs that have one before',
@@ -32,6 +32,12 @@ t.test('create and a schedule take priorities, and a bad one is refused', async 
   for (const priority of [1, 'urgent', null]) {
     await t.rejects(queue.send(1, { priority }), /must be 'high', 'normal' or 'low'/)
   }
+})
+
+t.test('create rejects if the node ignores priorities, as one of 0.8 does', async (t) => {
+  const urls = await newProxy(({ body }) => [body === '' ? 200 : 201, '{"id": "1", "name": "old"}'])
+  await using queue = new Queue('old', { connection: { ...connection, urls } })
+  await t.rejects(queue.create({ priorities: true }), /created without priorities/)
 })
 
 t.test('an urgent send passes the sends that wait in the process', async (t) => {
