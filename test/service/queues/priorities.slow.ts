@@ -3,9 +3,11 @@
 import t from 'tap'
 import { loadOperatorCalls } from '../../../broker/api/handlers/cluster/milena-call.ts'
 import { BROKER } from '../../../broker/api/local-client/local-client.ts'
+import { put } from '../../../broker/coordinator/catalog/entries.ts'
 import { MILENA_FEATURE } from '../../../broker/metadata/features.ts'
 import { callBackups, restoreQueue } from '../../../client/admin/backups.ts'
 import { produceRecords } from '../../../client/records/producer.ts'
+import { QUEUES } from '../../../service/queues/definition.ts'
 import '../../../service/queues/restore/define.ts'
 import { joined } from '../../broker/delivery/share/harness.ts'
 import { TIERING } from '../../broker/tiering/harness.ts'
@@ -216,14 +218,15 @@ await t.test('a job keeps its priority through a dead letter queue that has none
   t.equal(await order(group), 'hnl')
 })
 
-await t.test('a schedule and an import keep the priority, and need a queue that has priorities', async (t) => {
+await t.test('a schedule and an import keep the priority in a queue that has priorities', async (t) => {
   const { cluster, jobs, order, refusalOf } = one
   const [source, target] = [await cluster.createQueue({ ...ON, ...LETTERS }), await cluster.createQueue({})]
   await jobs.send(source.queue, ...ONE_OF_EACH)
   for (const _ of ONE_OF_EACH) await jobs.answer(source.group, (await jobs.receive(source.group))[0]!, 'reject')
   const { lines } = await cluster.ok('POST', `${source.group}/deadletters/export`, {})
   const schedule = { cron: '0 * * * * *', message: { body: 1, priority: 'high' } }
-  t.match(await refusalOf('POST', `${target.queue}/messages/import`, lines), /^400 Line \d: .*needs a queue with prio/)
+  await cluster.ok('POST', `${target.queue}/messages/import`, lines)
+  t.equal(await order(target.group), 'nnn')
   t.match(await refusalOf('PUT', `${target.queue}/schedules/s`, schedule), /^400 The queue has no priorities/)
   await cluster.ok('PATCH', target.queue, ON)
   for (const query of ['', '?keep_partitions=false']) {
@@ -235,6 +238,49 @@ await t.test('a schedule and an import keep the priority, and need a queue that 
   await jobs.wait(60_000)
   t.equal(await order(target.group, 1), 'h')
   await cluster.ok('DELETE', target.queue)
+})
+
+await t.test('a queue imports its own export after its priorities are turned off', async (t) => {
+  const { cluster, jobs } = one
+  const { queue, group } = await cluster.createQueue(ON)
+  await jobs.send(queue, ...ONE_OF_EACH)
+  await cluster.ok('PATCH', queue, { priorities: false })
+  const { lines } = await cluster.ok('POST', `${queue}/messages/export`, {})
+  await cluster.ok('POST', `${queue}/messages/import`, lines)
+  t.strictSame(await jobs.drain(group), ['high', 'high', 'low', 'low', 'normal', 'normal'])
+})
+
+await t.test('priorities are refused if the cluster has no room for their partitions', async (t) => {
+  const { cluster, refusalOf } = await start(1, { 'milena.limit.partitions': '10' })
+  const { queue } = await cluster.createQueue({})
+  t.match(await refusalOf('PATCH', queue, ON), /^400 The queue cannot grow to 9 partitions: .*limit/)
+  t.notOk((await cluster.ok('GET', queue)).priorities)
+})
+
+await t.test('partitions that cannot be placed hold up no other change of the queue', async (t) => {
+  const { cluster, jobs, leadersOf, refusalOf } = await start(3)
+  const { id, queue, topic } = await cluster.createQueue({})
+  await cluster.startNode(3, { 'cordoned.log.dirs': '*' })
+  await jobs.wait(20_000)
+  t.match(await refusalOf('PATCH', queue, ON), /^400 The queue cannot grow to 9 partitions: Unable to replicate/)
+
+  // As if the node had been cordoned just after the check.
+  const { catalog } = cluster.nodes.services(1)
+  const { value, revision } = catalog.get(QUEUES, id)
+  const settings = { ...value.settings, hasPriorities: true }
+  const enabled = { ...value, settings, partitionsPerPriority: 3, version: value.version + 1 }
+  await cluster.complete(catalog.write([put(QUEUES, id, enabled, revision)]))
+  t.has(await cluster.ok('PATCH', queue, { description: 'changed' }), ON)
+  await cluster.ok('POST', `${queue}/groups`, { groups: [{ name: 'b' }] })
+  await jobs.send(queue, ...jobsOf('normal'))
+  t.strictSame(await jobs.drain(`${queue}/groups/b`), ['normal'])
+
+  await cluster.ok('PATCH', queue, { priorities: false })
+  await cluster.startNode(3)
+  await jobs.wait(60_000)
+  t.equal(leadersOf(topic).length, 3, 'turned off, they need no partitions')
+  await cluster.ok('PATCH', queue, ON)
+  t.equal(leadersOf(topic).length, 9)
 })
 
 await t.test('a restored queue has its priorities', async (t) => {
