@@ -87,6 +87,7 @@ export class Lock<Body> {
   /** The attempts in a row before this one that had no outcome. Each may have crashed its worker. */
   readonly crashCount: number
   readonly isRateLimited: boolean
+  readonly askedAtMs: number
   readonly receivedAtMs = nowMs()
   /** Infinity until the job starts. */
   startedAtMs = Number.POSITIVE_INFINITY
@@ -122,6 +123,7 @@ export class Lock<Body> {
     this.#locking = locking
     this.#handle = handler
     this.isRateLimited = delivery.confirm_start === true
+    this.askedAtMs = askedAtMs
     this.#renewedAtMs = askedAtMs
   }
 
@@ -161,9 +163,9 @@ export class Lock<Body> {
   async #requestRenewal(): Promise<void> {
     const { lockMs } = this.#locking
     this.#isProgressNew = false
-    const [askedAtMs, entry] = [nowMs(), { handler: this.#handle, status: 'renew', lock_seconds: lockMs / 1000 }]
+    const [askedAtMs, entry] = [nowMs(), { status: 'renew', lock_seconds: lockMs / 1000 }]
     try {
-      if ((await this.#send(JSON.stringify(entry), this.#progress)) === 'confirmed') this.#renewedAtMs = askedAtMs
+      if ((await this.#send(this.#entryOf(entry), this.#progress)) === 'confirmed') this.#renewedAtMs = askedAtMs
       else this.#lose('the queue has refused its renewal')
       this.#renewalError = undefined
     } catch (error) {
@@ -178,7 +180,7 @@ export class Lock<Body> {
     this.isEnding = true
     // A success still counts, and may save the job another attempt. Any other outcome is the next holder's to decide.
     if (this.isLost && outcome.status !== 'success') return false
-    const entry = JSON.stringify({ handler: this.#handle, ...outcome })
+    const entry = this.#entryOf(outcome)
     const what = `The status ${outcome.status} of job ${this.job.id} is not confirmed`
     try {
       const result = await connection.repeat(() => this.#send(entry, outcome.status === 'success' ? this.#result : ''))
@@ -192,6 +194,12 @@ export class Lock<Body> {
       onError(new Error(`${what}: ${Object(cause).message}`, { cause }))
     }
     return false
+  }
+
+  /** A rate limit takes any entry for the job's start, unless it says otherwise. */
+  #entryOf(fields: object): string {
+    const started = this.isRateLimited && !Number.isFinite(this.startedAtMs) ? false : undefined
+    return JSON.stringify({ handler: this.#handle, ...fields, started })
   }
 
   /** The entry counts for more than its report, so it goes alone if the queue takes no reports. */

@@ -58,8 +58,8 @@ const INTERRUPTION_MS = 2000
 const APART_CRASH_COUNT = 2
 /** A service manager waits longer after each crash, and meanwhile the worker runs no job at all. */
 const MAX_CRASH_COUNT = 5
-/** A rate limit waits 5 s for the confirmation of a start. A job that has waited this long needs a new permit. */
-const MAX_START_WAIT_MS = 3000
+/** A rate limit waits 5 s for the confirmation of a start, and may have begun to as soon as the worker asked. */
+const MAX_START_WAIT_MS = 5000
 const EVENTS = ['completed', 'failed', 'error', 'newListener', 'removeListener']
 const SUCCESS: Outcome = { status: 'success' }
 const RELEASE: Outcome = { status: 'release' }
@@ -291,7 +291,7 @@ export class Worker<Body = unknown> extends EventEmitter<WorkerEvents<Body>> {
     // Other workers get jobs until the pause is confirmed, but this one knows of it.
     if (this.#pause.requested !== null) return this.#pause.requested.then(() => RELEASE)
     // A job that runs apart has had to wait for all others, and would have to again.
-    if (lock.isRateLimited && nowMs() - lock.receivedAtMs > MAX_START_WAIT_MS && !turns.isReserved()) return RELEASE
+    if (lock.isRateLimited && nowMs() - lock.askedAtMs > MAX_START_WAIT_MS && !turns.isReserved()) return RELEASE
     if (lock.isRateLimited) this.#confirmations.add(lock)
     lock.startedAtMs = nowMs()
     try {

@@ -26,6 +26,8 @@ export type Acknowledgement = {
   readonly handle: string
   /** Unless the queue is FIFO, the handle stays valid when the message is received again. For `acknowledgeEach`. */
   readonly followsMessage?: boolean
+  /** With `renew` and `release`: the job has not started, so a rate limit does not count it. */
+  readonly isUnstarted?: boolean
 } & (
   | { readonly status: 'success'; readonly result?: JobResult | undefined }
   /** Without `delayMs` the queue's back-off applies. */
@@ -262,11 +264,18 @@ function settlementOf(queue: Queue, { lock, lockDurationMs }: Handle, entry: Ack
     case 'renew': {
       const renewalMs = entry.lockDurationMs ?? lockDurationMs ?? settingsOf(queue).lockDurationMs
       checkDuration('A lock', renewalMs, MAX_LOCK_DURATION_MS)
-      return { ...lock, followsRecord, status: 'renew', renewalMs, progress: entry.progress }
+      return {
+        ...lock,
+        followsRecord,
+        isUnstarted: entry.isUnstarted,
+        status: 'renew',
+        renewalMs,
+        progress: entry.progress,
+      }
     }
     case 'release':
       checkDuration('A postponement', entry.delayMs, MAX_RETRY_DELAY_MS)
-      return { ...lock, followsRecord, status: 'release', delayMs: entry.delayMs }
+      return { ...lock, followsRecord, isUnstarted: entry.isUnstarted, status: 'release', delayMs: entry.delayMs }
     case 'reject':
       return { ...lock, followsRecord, status: 'reject', reason: cutReason(entry.reason ?? '') }
     case 'fail':

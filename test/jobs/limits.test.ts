@@ -51,6 +51,25 @@ await t.test('a worker confirms the start of a long job under a rate limit, and 
   }
 })
 
+await t.test('a worker tells a rate limit which jobs have not started, and starts none too late', async (t) => {
+  const queue = await newQueue()
+  await queue.setLimits({ rate: '1/d' })
+  await queue.send(1)
+  const entries: string[] = []
+  let receiveCount = 0
+  const urls = await newProxy(async ({ url, body }) => {
+    // The worker cannot tell a slow request from a response that has lain unread.
+    if (url.includes('/messages?') && receiveCount++ === 0) await scheduler.wait(5050)
+    if (url.endsWith('/ack'))
+      for (const { status, started } of JSON.parse(body).message) entries.push(`${status} ${started}`)
+    return 'pass'
+  })
+  const options = { lockSeconds: 12, connection: { urls, timeoutMs: 20_000 } }
+  await once(newWorker(t, queue, () => {}, options).worker, 'completed')
+  t.strictSame(entries.slice(0, 2), ['renew false', 'release false'])
+  t.equal(entries.at(-1), 'success undefined')
+})
+
 await t.test('PauseGroup pauses all workers with one request, and uses no attempt', async (t) => {
   const queue = await newQueue({ max_attempts: 1, partition_count: 1 })
   await Promise.all([1, 2, 3].map((body) => queue.send(body)))

@@ -3,6 +3,7 @@
 import type { Host } from '../../../host/host.ts'
 import { PoolHolder } from '../../../host/memory/memory-pool.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
+import { priorityOfPartition } from '../../../protocol/priorities.ts'
 import { startsIds } from '../../../protocol/share-record-state.ts'
 import { RESOURCE } from '../../metadata/image.ts'
 import type { MetadataLoader } from '../../metadata/loader.ts'
@@ -94,6 +95,10 @@ export class Authorities {
         memory: new PoolHolder(shares.memory),
         hasPredecessor: leaderEpoch > 0 || this.#hadAuthority.has(partition),
         partitionCount: () => metadata.image.topics.byId(topicId)?.partitions.length ?? 1,
+        placeOf: (index) => ({
+          leaderId: metadata.image.topics.byId(topicId)?.partitions[index]?.leader ?? -1,
+          priority: priorityOfPartition(partition.log.config, index),
+        }),
         storeOf: (isByKey) => new StoredStarts(host.clock, shareState, storeKey(isByKey), leaderEpoch),
         notify: (index) => {
           if (this.#isClosed) return

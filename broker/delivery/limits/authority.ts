@@ -15,6 +15,7 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { Rate } from '../../../protocol/group-limits.ts'
 import { NO_KEY } from '../share/order/key-index.ts'
 import { type Answer, FULL_REPORT, type Pressure, type Report, refusal, VERDICT } from './calls.ts'
+import { LeaderTurns, type Place } from './leader-turns.ts'
 import type { Limits } from './limits.ts'
 import { RateLimit } from './rate-limit.ts'
 import type { Starts } from './start-window.ts'
@@ -39,6 +40,7 @@ export interface AuthorityOptions {
   /** Another authority may have granted permits within the last period. */
   readonly hasPredecessor: boolean
   readonly partitionCount: () => number
+  readonly placeOf: (partition: number) => Place
   readonly storeOf: (isByKey: boolean) => StoredStarts
   readonly notify: (partition: number) => void
   readonly onStoreFailed: (errorCode: number) => void
@@ -71,6 +73,7 @@ class Account {
 export class Authority {
   readonly #options: AuthorityOptions
   readonly #accounts = new Map<number, Account>()
+  readonly #turns: LeaderTurns
   #limits: Limits
   #rate: RateLimit | null = null
   #keyRate: RateLimit | null = null
@@ -89,6 +92,7 @@ export class Authority {
 
   constructor(options: AuthorityOptions, limits: Limits) {
     this.#options = options
+    this.#turns = new LeaderTurns(options.placeOf)
     this.#limits = limits
     this.#waitsForPredecessor = options.hasPredecessor
     this.#applyLimits()
@@ -129,12 +133,14 @@ export class Authority {
   async receive(report: Report): Promise<Answer> {
     const account = this.#accounts.getOrInsertComputed(report.partition, () => new Account())
     if (!this.#book(account, report)) return refusal(ErrorCode.FENCED_LEADER_EPOCH)
+    this.#turns.onReport(report)
     this.#expire()
     // A key that is refused below must stay blocked, so these are the keys that were freed before.
     const { freedKeys } = account
     account.freedKeys = []
     const verdicts = report.asks.flatMap((ask) => this.#grant(report.partition, account, ask))
-    const [room, isOpening] = [this.#room(), !this.#isOpen]
+    if (verdicts.includes(VERDICT.GRANTED)) this.#turns.onGranted(report.partition)
+    const [room, isOpening] = [this.#roomFor(report.partition), !this.#isOpen]
     account.waitsForRoom = room === 0 && (report.hasDemand || verdicts.includes(VERDICT.GROUP_FULL))
     if (account.waitsForRoom && !isOpening) this.#limitedAtMs = this.#now()
     this.#advance()
@@ -201,7 +207,7 @@ export class Authority {
   #grant(partition: number, account: Account, { grantId, keys }: Report['asks'][number]): number[] {
     const { countsLocks, countsStarts } = this.#limits
     const nowMs = this.#now()
-    let room = this.#room()
+    let room = this.#roomFor(partition)
     return keys.map((key) => {
       if (room === 0) return VERDICT.GROUP_FULL
       if (!this.#hasRoom(key)) {
@@ -227,6 +233,10 @@ export class Authority {
     return Math.max(0, Math.min(entries, starts, this.#limits.concurrency - this.#heldCount))
   }
 
+  #roomFor(partition: number): number {
+    return this.#turns.mustWait(partition) ? 0 : this.#room()
+  }
+
   #hasRoom(key: number): boolean {
     const starts = this.#keyRate?.window.roomOf(key) ?? 1
     return starts > 0 && (this.#heldByKey.get(key) ?? 0) < this.#limits.keyConcurrency
@@ -249,6 +259,7 @@ export class Authority {
     if (this.#isOpen) this.#waitsForPredecessor = false
     this.#rate?.expire(this.#now(), () => {})
     this.#keyRate?.expire(this.#now(), (key) => this.#onEased(key))
+    this.#turns.follow(this.#room() > 0, this.#now())
   }
 
   /** Tells the partitions of what they wait for, asks for the reports that are missing, and sets the timer. */
@@ -260,7 +271,8 @@ export class Authority {
     for (const [partition, account] of this.#accounts) {
       const holdsAny = account.held.size + account.grants.size > 0 || account.hasForeignGrant
       const isOverdue = holdsAny && nowMs - account.heardAtMs >= MAX_SILENCE_MS
-      const hasNews = account.freedKeys.length > 0 || (account.waitsForRoom && hasRoom)
+      const hasNews =
+        account.freedKeys.length > 0 || (account.waitsForRoom && hasRoom && !this.#turns.mustWait(partition))
       if (hasNews || (isOverdue && isAwaited)) this.#notify(partition)
     }
     for (const partition of this.#opensAtMs === null ? this.#missingPartitions() : []) {
@@ -268,7 +280,11 @@ export class Authority {
       if (!this.#accounts.get(partition)?.isCurrent) this.#notify(partition)
     }
     const opensAtMs = this.#opensAtMs !== null && this.#opensAtMs > nowMs ? [this.#opensAtMs] : []
-    const atMs = Math.min(...opensAtMs, ...this.#rates.map(({ window }) => window.nextExpiryMs))
+    const atMs = Math.min(
+      ...opensAtMs,
+      this.#turns.keptUntilMs,
+      ...this.#rates.map(({ window }) => window.nextExpiryMs),
+    )
     if (atMs >= this.#timerAtMs) return
     this.#timer?.cancel()
     this.#timerAtMs = atMs

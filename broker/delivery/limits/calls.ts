@@ -31,6 +31,8 @@ const report = {
   asks: array({ grantId: float64(), keys: array(float64()) }),
   /** More records wait than the asks are for. As after GROUP_FULL, PermitsChanged follows once there is room. */
   hasDemand: bool(),
+  /** One of the asks is for a share consumer. */
+  hasSessionAsk: bool({ tag: 0 }),
 }
 export type Report = Body<typeof report>
 

@@ -17,7 +17,13 @@ const RETRY_GRACE_MS = 1000
 interface CountedLock {
   key: number
   /** null once the job is known to have started. */
-  permits: Permits | null
+  grant: Grant | null
+}
+
+interface Grant {
+  readonly permits: Permits
+  /** The place of the lock's permit. */
+  readonly index: number
 }
 
 export class CountedLocks implements LockWatcher {
@@ -45,25 +51,27 @@ export class CountedLocks implements LockWatcher {
     this.#records.lockWatcher = this
   }
 
-  add(offset: number, key: number, permits: Permits | null): void {
-    this.#locks.set(offset, { key, permits })
+  add(offset: number, key: number, grant: Grant | null): void {
+    this.#locks.set(offset, { key, grant })
   }
 
   keys(): number[] {
     return Array.from(this.#locks.values(), ({ key }) => key)
   }
 
-  onRenewed(first: number, last: number): void {
-    for (let offset = first; offset <= last; offset++) {
-      const lock = this.#locks.get(offset)
-      lock?.permits?.onStarted()
-      if (lock !== undefined) lock.permits = null
-    }
+  /** The lock's job has started, or never will. Returns its grant, unless that was known before. */
+  closeGrant(offset: number): Grant | null {
+    const lock = this.#locks.get(offset)
+    if (!lock?.grant) return null
+    const { grant } = lock
+    lock.grant = null
+    grant.permits.onStarted()
+    return grant
   }
 
   onUnlocked(first: number, last: number): void {
-    this.onRenewed(first, last)
     for (let offset = first; offset <= last; offset++) {
+      this.closeGrant(offset)
       const lock = this.#locks.get(offset)
       if (this.#locks.delete(offset)) this.#onEnded(lock!.key)
     }

@@ -113,10 +113,10 @@ export class Limiter implements PermitOwner, KeyBlocking {
   }
 
   /** Resolves to at most `maxCount` permits, perhaps none. The caller must close them. */
-  async request(maxCount: number): Promise<Permits> {
+  async request(maxCount: number, hasSession: boolean): Promise<Permits> {
     const orders = this.#share.orders!
     const proposer = this.limits.isByKey ? orders.lookAhead!.order : null
-    const permits = new Permits(this.#link.nextId(), this, this.#host.timers, orders.current, proposer)
+    const permits = new Permits(this.#link.nextId(), this, this.#host, orders.current, proposer, hasSession)
     const wanted = () => Math.min(Math.min(maxCount, MAX_PERMITS) - permits.count, this.#waitingCount())
     if (proposer !== null && wanted() <= 0) this.#dropEnded(proposer)
     // The order must not pass over records for which the group has no room, because it would count them as served.
@@ -155,9 +155,21 @@ export class Limiter implements PermitOwner, KeyBlocking {
 
   // Following the permits
 
-  onLocked(offset: number, key: number, permits: Permits): void {
+  onLocked(offset: number, { key, index }: Permit, permits: Permits): void {
     this.#reservedCount--
-    this.#locks.add(offset, key, permits)
+    this.#locks.add(offset, key, { permits, index })
+  }
+
+  onStarted(offset: number): void {
+    this.#locks.closeGrant(offset)
+  }
+
+  /** Refunds the start of a locked record whose job will not run. The authority ignores one that it has counted. */
+  refund(offset: number): void {
+    const grant = this.#locks.closeGrant(offset)
+    if (grant === null || !this.limits.countsStarts) return
+    this.#unused.push({ grantId: grant.permits.id, indexes: [grant.index] })
+    this.reportSoon()
   }
 
   onUnused(permits: Permits, unused: readonly Permit[]): void {
@@ -238,6 +250,7 @@ export class Limiter implements PermitOwner, KeyBlocking {
       unused,
       asks: asks.map(({ permits, proposals }) => ({ grantId: permits.id, keys: proposals.map(({ key }) => key) })),
       hasDemand: this.#waitingCount() > 0,
+      hasSessionAsk: asks.some(({ permits }) => permits.hasSession),
     }
   }
 

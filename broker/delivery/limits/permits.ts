@@ -4,7 +4,7 @@
 //   granted ──acquire──▶ locked ──close──▶ … ──onSent──▶ every job has started, as far as the leader can know
 //      └──────close───▶ given back
 
-import type { Timer, Timers } from '../../../host/host.ts'
+import type { Host, Timer } from '../../../host/host.ts'
 import type { Acquisition } from '../share/in-flight/acquisition.ts'
 import type { FairOrder, Proposal } from '../share/order/fair-order.ts'
 import type { KeyedRead, Locked } from '../share/order/keyed-reads.ts'
@@ -13,6 +13,8 @@ import type { Limits } from './limits.ts'
 
 /** A job whose worker has not confirmed its start counts as started after this long. */
 const START_LIMIT_MS = 5000
+/** A response leaves within this long of the request for its permits, or not at all. */
+const SEND_LIMIT_MS = 5000
 
 export interface Permit extends Proposal {
   /** Its place in the grant. */
@@ -22,7 +24,7 @@ export interface Permit extends Proposal {
 /** What permits need of their limiter. */
 export interface PermitOwner {
   readonly limits: Limits
-  onLocked(offset: number, key: number, permits: Permits): void
+  onLocked(offset: number, permit: Permit, permits: Permits): void
   onUnused(permits: Permits, unused: readonly Permit[]): void
   onAllStarted(permits: Permits): void
 }
@@ -37,7 +39,9 @@ export class Permits implements RecordOrder {
   /** Records wait for a limit, of the group or of their keys. */
   isLimited = false
   count = 0
-  readonly #timers: Timers
+  readonly hasSession: boolean
+  readonly #host: Host
+  readonly #askedAtMs: number
   readonly #order: RecordOrder
   /** Ascending, if they are for certain records. */
   #left: Permit[] = []
@@ -45,11 +49,20 @@ export class Permits implements RecordOrder {
   #isClosed = false
   #timer: Timer | null = null
 
-  constructor(id: number, owner: PermitOwner, timers: Timers, order: RecordOrder, proposer: FairOrder | null) {
+  constructor(
+    id: number,
+    owner: PermitOwner,
+    host: Host,
+    order: RecordOrder,
+    proposer: FairOrder | null,
+    hasSession: boolean,
+  ) {
     this.id = id
     this.owner = owner
     this.proposer = proposer
-    this.#timers = timers
+    this.hasSession = hasSession
+    this.#host = host
+    this.#askedAtMs = host.clock.monotonic()
     this.#order = order
   }
 
@@ -61,6 +74,11 @@ export class Permits implements RecordOrder {
   /** The keys of the permits that are neither used nor given back. */
   get keysLeft(): number[] {
     return this.#left.map(({ key }) => key)
+  }
+
+  /** The records must be given back, because the next authority would assume an earlier start (stored-starts.ts). */
+  get isLate(): boolean {
+    return this.owner.limits.countsStarts && this.#host.clock.monotonic() - this.#askedAtMs > SEND_LIMIT_MS
   }
 
   endRoundIfIdle(readableEnd: number): void {
@@ -95,7 +113,7 @@ export class Permits implements RecordOrder {
       for (let offset = firstOffset; offset <= lastOffset && at < left.length; offset++) {
         while (proposer !== null && left[at]!.offset < offset) passed.push(left[at++]!)
         this.#unstartedCount++
-        owner.onLocked(offset, left[at++]!.key, this)
+        owner.onLocked(offset, left[at++]!, this)
       }
     }
     this.#left = left.slice(at)
@@ -116,7 +134,7 @@ export class Permits implements RecordOrder {
   onSent(confirmsStarts: boolean): void {
     if (this.#unstartedCount === 0) return
     if (!confirmsStarts || !this.owner.limits.countsStarts) this.owner.onAllStarted(this)
-    else this.#timer = this.#timers.after(START_LIMIT_MS, () => this.owner.onAllStarted(this))
+    else this.#timer = this.#host.timers.after(START_LIMIT_MS, () => this.owner.onAllStarted(this))
   }
 
   /** Called once for each record that was locked. */

@@ -15,7 +15,7 @@ import type { ShareKey } from '../../coordinator/share/share-machine.ts'
 import type { SharePersister } from '../share/share-partition.ts'
 import { Starts, type StartWindow } from './start-window.ts'
 
-/** A job starts within this long of its grant, on any node's clock. It covers START_LIMIT_MS of permits.ts. */
+/** A job starts within this long of its grant: the sum of SEND_LIMIT_MS and START_LIMIT_MS in permits.ts. */
 const MAX_START_DELAY_MS = 10_000
 const VERSION = 1
 /** A coordinator on another broker refuses more than 20,000. */

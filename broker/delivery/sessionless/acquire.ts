@@ -89,7 +89,14 @@ export async function acquire(
     if (share.records === null) await within(host.timers, GIVE_BACK_LIMIT_MS, giveBack(request, copies[at]!), undefined)
     return []
   })
-  const records = (await Promise.all(saves)).flat()
+  const records = (await Promise.all(saves)).flatMap((saved, at) => {
+    const target = targets[at]!
+    if (saved.length === 0 || !target.permits?.isLate) return saved
+    const offsets = saved.map(({ offset }) => offset)
+    target.share!.giveBack(lock.memberId, offsets)
+    target.errorCode = ErrorCode.REQUEST_TIMED_OUT
+    return []
+  })
   for (const { permits } of targets) permits?.onSent(request.confirmsStarts)
   if (records.length === 0) {
     for (const [at, share] of shares.entries()) {

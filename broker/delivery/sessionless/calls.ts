@@ -111,6 +111,8 @@ export const NOT_GIVEN = -1
 export type Settlement = MessageLock & {
   /** Unless the group is FIFO, the entry applies also if another member has acquired the record since. */
   readonly followsRecord?: boolean | undefined
+  /** The job has not started, so a rate limit does not count a renewal, and refunds a release. */
+  readonly isUnstarted?: boolean | undefined
 } /** `result` is as in results/format.ts, and goes to the partition `resultIndex` of the group's results. */ & (
     | { readonly status: 'success'; readonly result?: Uint8Array; readonly resultIndex?: number }
     /** In a queue group, `delayMs` replaces the back-off. */
@@ -134,6 +136,7 @@ const lockChange = {
   result: bytes({ tag: 0, nullable: true, default: null }),
   resultIndex: int32({ tag: 1 }),
   progress: string({ tag: 2 }),
+  isUnstarted: bool({ tag: 3 }),
 }
 export type LockChange = Body<typeof lockChange>
 

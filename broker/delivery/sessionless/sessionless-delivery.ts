@@ -219,7 +219,7 @@ export class SessionlessDelivery {
 
   /** Releases records without counting their delivery. One that cannot be released returns when its lock expires. */
   async giveBack(of: Subscription, locks: readonly MessageLock[]): Promise<void> {
-    const entries = locks.map((lock) => ({ ...lock, status: 'success' as const }))
+    const entries = locks.map((lock) => ({ ...lock, status: 'success' as const, isUnstarted: true }))
     await this.#settler.inOrder(of, entries, true)
   }
 

@@ -74,6 +74,7 @@ export async function settle(
     const { acknowledged, relocked } = changesOf(changes, share)
     if (status === 'renew') {
       share.records.renew(offset, context.host.clock.monotonic() + renewalMs)
+      if (!entry.isUnstarted) share.limiter?.onStarted(offset)
       if (entry.progress !== '') context.progress.report(share, offset, memberId, entry.progress)
       relocked.push({ at, entry })
       return OUTCOME.CONFIRMED
@@ -82,6 +83,7 @@ export async function settle(
     ended[place]!.add(offset)
     if (status === 'success' && isStopped) {
       const dueAtMs = entry.delayMs > 0 ? context.host.clock.monotonic() + entry.delayMs : null
+      if (entry.isUnstarted) share.limiter?.refund(offset)
       // Independent entries are stopped only to release them at their worker's request.
       const needsWrite = isIndependent ? share.records.postpone(offset, dueAtMs) : share.records.giveBack(offset)
       if (needsWrite) relocked.push({ at, entry })

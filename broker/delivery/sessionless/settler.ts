@@ -130,6 +130,7 @@ export function changeOf(entry: Settlement): LockChange {
     delayMs: entry.status === 'fail' || entry.status === 'release' ? (entry.delayMs ?? NOT_GIVEN) : NOT_GIVEN,
     reason: failure?.reason ?? '',
     followsRecord,
+    isUnstarted: entry.isUnstarted ?? false,
     result: success?.result ?? null,
     resultIndex: success?.resultIndex ?? 0,
     progress: entry.status === 'renew' ? (entry.progress ?? '') : '',

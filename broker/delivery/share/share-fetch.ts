@@ -289,7 +289,8 @@ export class ShareFetch extends Deadline {
     const limiter = this.#limiterOf(share)
     if (limiter !== null && target.permits === null && end !== UNREADABLE) {
       if (limiter.isWorthAsking) {
-        return this.#continueAfter(limiter.request(maxRecords - this.#acquiredCount), (permits) => {
+        const hasSession = this.#limits.sessionless === undefined
+        return this.#continueAfter(limiter.request(maxRecords - this.#acquiredCount, hasSession), (permits) => {
           target.permits = permits
           if (permits.isRefused) this.throttledTopicId = target.topicId
         })
@@ -469,7 +470,7 @@ export class ShareFetch extends Deadline {
     const hasMore = this.#targets.some(({ emptyReads }) => emptyReads >= MAX_EMPTY_READS)
     if (this.#acquiredCount > 0 || hasError || hasMore || this.#isTimeUp) {
       this.#end()
-      const unsaved = this.#limits.sessionless === undefined ? this.#targets.filter(hasCountedLocks) : []
+      const unsaved = this.#limits.sessionless === undefined ? this.#targets.filter(isUnconfirmed) : []
       if (unsaved.length === 0) this.#done()
       else void Promise.all(unsaved.map((target) => this.#saveLocks(target))).then(this.#done)
     } else if (this.#isStale) this.tryAgain()
@@ -481,7 +482,7 @@ export class ShareFetch extends Deadline {
     const offsets = target.acquired.flatMap(({ firstOffset, lastOffset }) =>
       Array.from({ length: lastOffset - firstOffset + 1 }, (_, at) => firstOffset + at),
     )
-    if ((await target.share!.saveLocks(offsets)) === ErrorCode.NONE) return
+    if ((await target.share!.saveLocks(offsets)) === ErrorCode.NONE && !target.permits!.isLate) return
     target.share!.giveBack(this.#limits.memberId, offsets)
     releaseAll(target.records)
     target.records = NO_RECORDS
@@ -519,8 +520,9 @@ export class ShareFetch extends Deadline {
   }
 }
 
-const hasCountedLocks = ({ acquired, permits }: ShareFetchTarget): boolean =>
-  acquired.length > 0 && permits?.owner.limits.countsLocks === true
+/** The records cannot be sent as they are: their locks count, or their permits are too old. */
+const isUnconfirmed = ({ acquired, permits }: ShareFetchTarget): boolean =>
+  acquired.length > 0 && permits !== null && (permits.owner.limits.countsLocks || permits.isLate)
 
 /** Only the first read of a response returns a batch that is larger than the read. */
 function minReadSize(order: RecordOrder, isFirst: boolean): number {

@@ -387,12 +387,15 @@ export class SharePartition {
     return new Promise((resolve) => this.#deliveries!.save(records.takeUnsaved(offsets), resolve))
   }
 
-  /** Undoes deliveries after `saveLocks` has failed. That write may have taken effect, so another one follows it. */
+  /** Undoes deliveries that were not sent. Their write may have taken effect, so another one follows it. */
   giveBack(memberId: string, delivered: readonly number[]): void {
     const { records } = this
     if (records === null) return
     const offsets = delivered.filter((offset) => records.reclaim(memberId, offset))
-    for (const offset of offsets) records.giveBack(offset)
+    for (const offset of offsets) {
+      this.#limiter?.refund(offset)
+      records.giveBack(offset)
+    }
     void this.trySaving(offsets)
     this.wake()
   }
@@ -431,10 +434,14 @@ export class SharePartition {
     const dropped = changed.filter(({ state }) => state === ARCHIVED)
     if (dropped.length > 0) this.#tracker!.note(stateBatches(dropped), 'rejected')
     if (this.rules !== undefined) done = this.rules.confirming(changed, done)
+    const renewals = fault === null ? acknowledgements.filter(({ types }) => types.includes(RENEW)) : []
+    // The next leader counts only the locks that were stored.
+    const renewed = this.settings.limits?.countsLocks ? renewals.flatMap((range) => runStartsIn(records, range)) : []
+    for (const offset of renewed) this.#unwrittenLocks.push(offset)
     if (fault !== null) done(fault.errorCode, fault.errorMessage)
-    else if (changed.length === 0) done(ErrorCode.NONE, null)
+    else if (changed.length + renewed.length === 0) done(ErrorCode.NONE, null)
     else this.#keep(records, changed, done)
-    if (acknowledgements.some(({ types }) => types.includes(RENEW))) this.watchLocks()
+    if (renewals.length > 0) this.watchLocks()
   }
 
   /** Releases the records of a member that has left. */
@@ -671,6 +678,14 @@ export class SharePartition {
   #fields() {
     return { group: this.key.groupId, topic: this.partition.topic, partition: this.partition.index }
   }
+}
+
+function runStartsIn(records: InFlightRecords, { firstOffset, lastOffset }: Acknowledgement): number[] {
+  const offsets: number[] = []
+  for (let run = records.runFrom(firstOffset); run && run.first <= lastOffset; run = records.runFrom(run.last + 1)) {
+    offsets.push(run.first)
+  }
+  return offsets
 }
 
 /** Errors after which the state in memory cannot be used. */

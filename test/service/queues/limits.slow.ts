@@ -2,10 +2,13 @@
 // faults.
 
 import t from 'tap'
+import { SharePartition } from '../../../broker/delivery/share/share-partition.ts'
 import { MILENA_FEATURE } from '../../../broker/metadata/features.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { GroupLimits } from '../../../protocol/group-limits.ts'
-import { joined } from '../../broker/delivery/share/harness.ts'
+import { ACCEPT, RENEW } from '../../../protocol/share-record-state.ts'
+import { batch, joined, ShareMember } from '../../broker/delivery/share/harness.ts'
 import { type Run, verifyLimits } from '../../sim/queues/limits.ts'
 import { SqsClient } from '../api/sqs/sqs-client.ts'
 import { jobClient } from './job-client.ts'
@@ -73,6 +76,19 @@ async function start(nodeCount: number) {
       }
       await cluster.complete(Promise.all(Array.from({ length: workerCount }, (_, at) => worker(1 + (at % nodeCount)))))
       return runs
+    },
+    /** One for each partition, at its leader. */
+    async shareMembers(queue: string) {
+      const { kafka_topic: topic } = await cluster.ok('GET', queue)
+      const { id } = (await cluster.ok('GET', `${queue}/groups`)).groups[0]
+      const { topics } = cluster.nodes.services(1).metadata.image
+      const { id: topicId, partitions } = topics.byName(topic)!
+      const members: ShareMember[] = []
+      for (const [index, { leader }] of partitions.entries()) {
+        members.push(new ShareMember(await cluster.nodes.connect(leader), id, `m${index}`))
+        members[index]!.assigned = [{ topicId, partitions: [index] }]
+      }
+      return { members, topicId, leaderCount: new Set(partitions.map(({ leader }) => leader)).size }
     },
     async refusalOf(method: string, path: string, body: unknown) {
       const response = await cluster.call(method, path, body)
@@ -312,6 +328,79 @@ await t.test("SQS and Kafka's share consumers share the limit with REST, also af
   t.equal((await takeAll(group)).length, 0)
   await jobs.wait(30_000)
   t.equal((await takeAll(group)).length, 5)
+})
+
+await t.test("a share consumer's renewal counts after a restart", async (t) => {
+  const { cluster, jobs, limited, shareMembers, takeAll } = await start(1)
+  const { queue, group } = await limited({ concurrency: 1 }, { partition_count: 1, ack_wait: 30 })
+  await jobs.send(queue, ...jobsOf('a', 2))
+  const { members, topicId } = await shareMembers(queue)
+  const [{ offset }] = (await cluster.complete(members[0]!.fetch())).records
+  for (let count = 0; count < 3; count++) {
+    await jobs.wait(15_000)
+    const renewal = members[0]!.acknowledge(topicId, 0, [batch(offset, offset, RENEW)], { isRenewAck: true })
+    t.equal(await cluster.complete(renewal), ErrorCode.NONE)
+  }
+  await jobs.restart()
+  t.equal((await takeAll(group)).length, 0)
+})
+
+await t.test('the share consumers at all leaders get permits by priority, and then in turn', async (t) => {
+  for (const priorities of [true, false]) {
+    for (const limits of [{ rate: '1/s' }, { concurrency: 1 }]) {
+      const { cluster, jobs } = three
+      const { queue } = await three.limited(limits, { priorities, partition_count: priorities ? 1 : 3 })
+      const levels = priorities ? ['normal', 'high', 'low'] : [undefined]
+      await jobs.send(queue, ...levels.flatMap((priority) => jobsOf('a', 150, true, { priority })))
+      const { members, topicId, leaderCount } = await three.shareMembers(queue)
+      t.equal(leaderCount, 3)
+      const { timers } = cluster.nodes.simulation.node('workers').host
+      const served: number[] = []
+      const consume = async (member: ShareMember) => {
+        while (served.length < 30) {
+          for (const { partition, offset } of (await member.fetch({ maxRecords: 1 })).records) {
+            served.push(partition)
+            await sleep(timers, 100)
+            await member.acknowledge(topicId, partition, [batch(offset, offset, ACCEPT)])
+          }
+        }
+      }
+      await cluster.complete(Promise.all(members.map(consume)))
+      const counts = [0, 1, 2].map((partition) => served.filter((one) => one === partition).length)
+      t.ok(priorities ? counts[1]! >= 24 && counts[0]! > 0 : Math.min(...counts) >= 8, `${counts}`)
+    }
+  }
+})
+
+await t.test('a renewal before the start is no start, and a release before it is refunded', async (t) => {
+  const { cluster, jobs, take } = one
+  const { queue, group } = await one.limited({ rate: '1/s' })
+  await jobs.send(queue, ...jobsOf('a', 3))
+  const [{ handler }] = await cluster.receive(group, 'confirms_start=true&time_wait=3')
+  await cluster.ok('POST', `${group}/ack`, { message: [{ handler, status: 'renew', started: false }] })
+  await jobs.wait(2000)
+  t.equal((await take(group)).length, 0)
+  await cluster.ok('POST', `${group}/ack`, {
+    independent: true,
+    message: [{ handler, status: 'release', started: false }],
+  })
+  t.equal((await take(group)).length, 1)
+})
+
+await t.test('a delivery whose write fails or is slow is given back, and uses no start', async (t) => {
+  const { timers } = one.cluster.nodes.simulation.node('workers').host
+  const failing = () => Promise.resolve(ErrorCode.COORDINATOR_NOT_AVAILABLE)
+  for (const write of [failing, () => sleep(timers, 5100).then(() => ErrorCode.NONE)]) {
+    const { queue, group } = await one.limited({ key_rate: '1/d', concurrency: 5 }, { partition_count: 1 })
+    await one.jobs.send(queue, ...jobsOf('a', 2))
+    const { members } = await one.shareMembers(queue)
+    const writes = t.capture(SharePartition.prototype, 'saveLocks', write)
+    t.strictSame((await one.cluster.complete(members[0]!.fetch())).records, [])
+    t.strictSame((await one.cluster.call('GET', `${group}/messages`)).body?.[0], undefined)
+    t.ok(writes().length >= 2)
+    writes.restore()
+    t.equal((await one.cluster.receive(group, 'time_wait=10')).length, 1)
+  }
 })
 
 await t.test('a pause for a time ends by itself, is never shortened, and lasts through a restart', async (t) => {

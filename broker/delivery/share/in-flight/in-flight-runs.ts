@@ -24,9 +24,8 @@ const MAX_SINGLE_MERGES = 64
 export const listedCount = (run: Pick<InFlightRun, 'deliveryCount' | 'releaseCount'>): number =>
   run.releaseCount > MAX_ORDINARY_RELEASES ? MAX_LISTED_DELIVERIES : run.deliveryCount
 
-/** Its methods must not change any run. */
+/** It must not change any run. */
 export interface LockWatcher {
-  onRenewed(first: number, last: number): void
   /** The lock has ended, in any way. */
   onUnlocked(first: number, last: number): void
 }
@@ -96,7 +95,6 @@ export class InFlightRuns {
   move(run: InFlightRun, transition: Transition): void {
     applyTransition(run, transition)
     this.#refresh(run)
-    if (transition.kind === 'renew') this.lockWatcher?.onRenewed(run.first, run.last)
     if (run.state !== ACQUIRED) this.unsaved.delete(run)
     else if (transition.kind === 'deliver' && transition.atMs !== 0) this.unsaved.add(run)
   }

@@ -101,6 +101,9 @@ const AckEntry = Type.Object({
     }),
   ),
   reason: Type.Optional(Type.String({ description: 'With fail or reject: shown on the dead letter' })),
+  started: Type.Optional(
+    Type.Boolean({ description: 'With renew or release, after confirm_start: false if the job has not started' }),
+  ),
   ...ReportFields,
 })
 
@@ -290,8 +293,9 @@ function acknowledgementOf(entry: Static<typeof AckEntry>): Acknowledgement {
       'Only the status renew takes lock_seconds, and only fail and release take delay_time.',
     )
   }
-  if (status === 'renew') return { handle, status, lockDurationMs: toMilliseconds(entry.lock_seconds) }
-  if (status === 'release') return { handle, status, delayMs }
+  const isUnstarted = entry.started === false
+  if (status === 'renew') return { handle, status, isUnstarted, lockDurationMs: toMilliseconds(entry.lock_seconds) }
+  if (status === 'release') return { handle, status, isUnstarted, delayMs }
   if (status === 'reject') return { handle, status, reason }
   return status === 'fail' ? { handle, status, delayMs, reason } : { handle, status }
 }
