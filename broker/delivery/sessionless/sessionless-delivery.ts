@@ -10,7 +10,8 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { REJECT } from '../../../protocol/share-record-state.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { COORDINATOR_CHANGE_MS } from '../../coordinator/share/share-state-client.ts'
-import type { TopicImage } from '../../metadata/image.ts'
+import type { MetadataDelta } from '../../metadata/delta.ts'
+import type { MetadataImage, TopicImage } from '../../metadata/image.ts'
 import { acrossLeaderChange } from '../../network/peers/leader-change.ts'
 import type { PrivateCalls } from '../../network/peers/private-calls.ts'
 import { type CopyResult, copyResult } from '../copy/calls.ts'
@@ -107,6 +108,16 @@ export class SessionlessDelivery {
       for (const index of partitions) shares.onStateReplaced(groupId, topicId, index)
       return {}
     })
+    options.metadata.subscribe((image, delta) => this.#wakeOnGrowth(image, delta))
+  }
+
+  /** No leader announces the records of a partition that a waiting call has never asked for. */
+  #wakeOnGrowth(image: MetadataImage, { from, changedPartitions }: MetadataDelta): void {
+    for (const topicId of changedPartitions.keys()) {
+      const countIn = ({ topics }: MetadataImage) => topics.byId(topicId)?.partitions.length
+      if (countIn(image) === countIn(from)) continue
+      for (const [key, receivers] of this.#receivers) if (key.startsWith(`${topicId}:`)) receivers.notify(NO_LEADER)
+    }
   }
 
   /** Resolves as soon as there are records, or without any after `waitMs`; then an error code says if that is why. */

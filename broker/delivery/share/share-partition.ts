@@ -242,7 +242,9 @@ export class SharePartition {
     if (errorCode !== ErrorCode.NONE) {
       this.#log('cannot read the delivery state', errorCode, errorMessage)
       // ShareFetch has no error for an unavailable coordinator, only one for a change of leader.
-      const isTransient = clientError(errorCode) === ErrorCode.COORDINATOR_NOT_AVAILABLE
+      // A queue's groups have no state in a new partition until they are started there, a moment later.
+      const isUnstarted = errorCode === ErrorCode.INVALID_REQUEST && this.settings.isQueue
+      const isTransient = isUnstarted || clientError(errorCode) === ErrorCode.COORDINATOR_NOT_AVAILABLE
       this.fence(isTransient ? ErrorCode.NOT_LEADER_OR_FOLLOWER : clientError(errorCode))
       return
     }

@@ -250,6 +250,19 @@ await t.test('a queue imports its own export after its priorities are turned off
   t.strictSame(await jobs.drain(group), ['high', 'high', 'low', 'low', 'normal', 'normal'])
 })
 
+await t.test('a receive that waits while priorities are turned on gets an urgent job', async (t) => {
+  const { cluster, jobs } = one
+  const { queue, group } = await cluster.createQueue({})
+  let received: unknown[] = []
+  const waiting = cluster.begin('GET', `${group}/messages?time_wait=30`).then(({ body }) => (received = bodies(body)))
+  await jobs.wait(500)
+  await cluster.ok('PATCH', queue, ON)
+  await jobs.send(queue, ...jobsOf('high'))
+  await jobs.wait(1000)
+  t.strictSame(received, ['high'], 'without waiting for its next periodic check')
+  await cluster.complete(waiting)
+})
+
 await t.test('priorities are refused if the cluster has no room for their partitions', async (t) => {
   const { cluster, refusalOf } = await start(1, { 'milena.limit.partitions': '10' })
   const { queue } = await cluster.createQueue({})
