@@ -50,7 +50,7 @@ const MAX_REQUESTS = 2
 const MIN_TIMEOUT_MS = 1000
 const NO_REPORTS =
   "The results and the progress of a worker's jobs are dropped, because the queue refuses them, as it does in a " +
-  'broadcast group and while the cluster has a node older than Milena 0.9'
+  'broadcast group, while the cluster has a node older than Milena 0.9, and if their topic cannot be created'
 const warned = new WeakSet<Locking>()
 
 /** Makes one attempt for each entry. Its timeout leaves time to try the other nodes before a lock ends. */
@@ -75,6 +75,8 @@ export function acknowledgements(connection: Connection, groupPath: string, lock
 export interface Locking {
   readonly connection: Connection
   readonly acknowledgements: Batcher<Result>
+  /** For the successes with a result. They wait for the results' leader too, which must not hold up renewals. */
+  readonly results: Batcher<Result>
   readonly lockMs: number
   /** False if the queue's mode has neither results nor progress. */
   readonly takesReports: boolean
@@ -204,7 +206,7 @@ export class Lock<Body> {
 
   /** The entry counts for more than its report, so it goes alone if the queue takes no reports. */
   #send(entry: string, report: string): Promise<Result> {
-    const { acknowledgements, takesReports } = this.#locking
+    const { acknowledgements, results, takesReports } = this.#locking
     if (report === '' || !takesReports) return acknowledgements.add(entry)
     const alone = async () => {
       const result = await acknowledgements.add(entry)
@@ -212,7 +214,7 @@ export class Lock<Body> {
       warned.add(this.#locking)
       return result
     }
-    return acknowledgements.add(`${entry.slice(0, -1)},${report}}`).then(
+    return (this.isEnding ? results : acknowledgements).add(`${entry.slice(0, -1)},${report}}`).then(
       (result) => (result === 'no_results' ? alone() : result),
       (error) =>
         error instanceof ServiceError && error.status === 400 && !error.isTransient ? alone() : Promise.reject(error),

@@ -141,8 +141,9 @@ export class Worker<Body = unknown> extends EventEmitter<WorkerEvents<Body>> {
     const participant: turns.Participant = {
       catchUp: () => {
         this.#checkLocks()
-        const { acknowledgements } = this.#subscription ?? {}
-        return acknowledgements?.isIdle === false ? acknowledgements.whenIdle() : null
+        const { acknowledgements, results } = this.#subscription ?? {}
+        const waits = [acknowledgements, results].flatMap((one) => (one?.isIdle === false ? one.whenIdle() : []))
+        return waits.length > 0 ? Promise.all(waits) : null
       },
       isExposed: (except) =>
         this.#asking !== null || [...this.#locks].some((lock) => lock !== except && turns.isRecent(lock)),
@@ -226,6 +227,7 @@ export class Worker<Body = unknown> extends EventEmitter<WorkerEvents<Body>> {
       isFifo: queue.queue_mode === 'FIFO',
       maxAttempts: queue.max_attempts,
       acknowledgements: acknowledgements(connection, this.#groupPath, lockMs),
+      results: acknowledgements(connection, this.#groupPath, lockMs),
       onError: (error) => this.#onError(error),
     }
   }

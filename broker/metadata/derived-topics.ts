@@ -30,6 +30,11 @@ export const hasExpiringRecords = (topic: string): boolean => isQueueTopic(topic
 /** The topic of a group's results. It exists from the group's first result on. */
 export const resultsName = (groupId: string): string => `job-results.${groupId}`
 
+const RESULTS_TOPIC = /^job-results[._]g-[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/
+
+/** Also true for the name with an underscore, whose topic would collide with that of the results. */
+export const isResultsName = (name: string): boolean => RESULTS_TOPIC.test(name)
+
 export function inletName(topic: string): string {
   return topic + INLET_SUFFIX
 }

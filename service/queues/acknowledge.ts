@@ -15,7 +15,7 @@ import { checkDuration, deadLettersOf, messagesOf } from './delivery.ts'
 import { QueueError } from './errors.ts'
 import { decodeHandles, HANDLE_KEY, type Handle } from './handles.ts'
 import { outlastingRetention } from './postponements.ts'
-import { admitResults, hasReport, resultRefusal } from './results/admission.ts'
+import { admitReports, hasReport, withinQuota } from './results/admission.ts'
 import { resultIndexOf } from './results/read.ts'
 import { settingsOf } from './settings.ts'
 
@@ -80,13 +80,11 @@ export async function acknowledge(
     if (action === 'AckDeadLetters') throw invalid('A dead letter cannot be rejected.')
     if (found.queue.maxConsumeCount === null) throw new QueueError('dead-letters-disabled')
   }
-  if (entries.some(hasReport)) {
-    const refusal =
-      action === 'AckMessages' ? resultRefusal(context, found) : 'A dead letter has no result or progress.'
-    if (refusal !== null) throw invalid(refusal)
-  }
+  if (action === 'AckDeadLetters' && entries.some(hasReport)) throw invalid('A dead letter has no result or progress.')
+  const refusal = await admitReports(context, found, entries)
+  if (refusal !== null) throw invalid(refusal)
   const handles = handlesOf(context, entries)
-  const resolved = resolve(found.queue, expected, handles, await admitResults(context, found, entries))
+  const resolved = resolve(found.queue, expected, handles, withinQuota(context, found.queue, entries))
   const places = [...entries.keys()]
   const single = places.filter((at) => !isOrdered(entries[at]!))
   const singleOutcomes =
@@ -207,7 +205,7 @@ export async function acknowledgeRepeatably(
   const refused = await refusedPostponements(context, found, entries)
   const isRefused = (entry: Acknowledgement) =>
     refused.includes(entry) || (entry.status === 'reject' && found.queue.maxConsumeCount === null)
-  const refusesReports = entries.some(hasReport) && resultRefusal(context, found) !== null
+  const refusesReports = (await admitReports(context, found, entries)) !== null
   const allowed = entries
     .filter((entry) => !isRefused(entry) && !(refusesReports && hasReport(entry)))
     .map((entry) =>
@@ -215,7 +213,7 @@ export async function acknowledgeRepeatably(
         ? { handle: entry.handle, status: entry.status, result: entry.result, followsMessage: true }
         : entry,
     )
-  const outcomes = (await acknowledgeEach(context, caller, ids, await admitResults(context, found, allowed))).values()
+  const outcomes = (await acknowledgeEach(context, caller, ids, withinQuota(context, found.queue, allowed))).values()
   return entries.map((entry) => {
     if (isRefused(entry)) return 'no-dead-letters'
     if (refusesReports && hasReport(entry)) return 'no-results'

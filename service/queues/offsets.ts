@@ -16,17 +16,21 @@ const CONSUMER = -1
 const TIMEOUT_MS = 5000
 const DELETION_TIMEOUT_MS = 15_000
 
+/** For all partitions, or for each by its index. */
+type Time = number | ((index: number) => number)
+
 /** By partition. For a time after a partition's last message the offset is -1. Throws ServiceError. */
-export async function offsetsAt(node: QueueNode, topic: TopicImage, time: number): Promise<number[]> {
+export async function offsetsAt(node: QueueNode, topic: TopicImage, time: Time): Promise<number[]> {
   return (await placesAt(node, topic, time)).map(({ offset }) => offset)
 }
 
 /** As `offsetsAt`, with the timestamps of the messages that a search by time has found. */
-export async function placesAt({ localClient }: QueueNode, topic: TopicImage, time: number) {
+export async function placesAt({ localClient }: QueueNode, topic: TopicImage, time: Time) {
   const places = topic.partitions.map(() => ({ offset: -1, timestamp: -1 }))
+  const timeOf = typeof time === 'number' ? () => time : time
   const byLeader = Map.groupBy(topic.partitions.keys(), (index) => topic.partitions[index]!.leader)
   const requests = Array.from(byLeader, async ([leaderId, indexes]) => {
-    const partitions = indexes.map((partitionIndex) => ({ partitionIndex, timestamp: BigInt(time) }))
+    const partitions = indexes.map((partitionIndex) => ({ partitionIndex, timestamp: BigInt(timeOf(partitionIndex)) }))
     const request = { replicaId: CONSUMER, timeoutMs: TIMEOUT_MS, topics: [{ name: topic.name, partitions }] }
     const response = await localClient.toBroker(BROKER, leaderId, 'ListOffsets', request)
     if (response === null) throw kafkaFailure('The offsets cannot be read', ErrorCode.LEADER_NOT_AVAILABLE)

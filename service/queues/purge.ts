@@ -13,7 +13,8 @@ import { topicOf } from './definition.ts'
 import { kafkaFailure } from './errors.ts'
 import { isUnused } from './inspect/delivery-state.ts'
 import { deleteBefore, END, offsetsAt } from './offsets.ts'
-import { resultLogs } from './retention/readers.ts'
+import { trimResults } from './results/erase.ts'
+import { resultTopicsOf } from './retention/readers.ts'
 
 const RETRY = { firstMs: 10, maxMs: 500 }
 /** For one topic. A change of leader takes less. */
@@ -43,7 +44,7 @@ export async function purgeQueue(context: QueueContext, caller: ProjectCaller, q
   }))
   // These results are of jobs that the purge deletes. Those of jobs that it misses have to stay.
   const resultEnds = new Map<string, number[]>()
-  for (const { topic } of resultLogs(latest)) {
+  for (const { name: topic } of resultTopicsOf(context, latest)) {
     await persistently(context, caller, async () =>
       resultEnds.set(topic, await offsetsAt(context, topicImage(context, topic), END)),
     )
@@ -59,6 +60,8 @@ export async function purgeQueue(context: QueueContext, caller: ProjectCaller, q
     if (group.deadLetters !== null) await empty(context, caller, group.deadLetters, deleteFor([group.deadLetters]))
   }
   for (const [topic, ends] of resultEnds) await empty(context, caller, topic, deleteFor([]), ends)
+  // Workers may have stored more in the meantime.
+  await persistently(context, caller, () => trimResults(context, context.store.get(queueId) ?? latest, Infinity))
 }
 
 /** Keeps a group from counting the purged messages as expired. Resolves to an error code. */

@@ -12,7 +12,7 @@ import {
 } from '../../../protocol/internal-topics.ts'
 import { tryJson } from '../../../protocol/json.ts'
 import { annotationsIn, topicAnnotations } from '../../metadata/controller-annotations.ts'
-import { delayTargetOf, isQueueTopic } from '../../metadata/derived-topics.ts'
+import { delayTargetOf, isQueueTopic, isResultsName } from '../../metadata/derived-topics.ts'
 import { type MetadataImage, type PartitionImage, RESOURCE } from '../../metadata/image.ts'
 import { MIN_ISR } from '../log/bootstrap.ts'
 import type { ClusterState } from '../partitions/partition-change.ts'
@@ -51,7 +51,7 @@ export function wantedReplication({ image, config }: ClusterState, topic: string
       return { replicas: factorOf(prefix), minIsr: isGiven ? config.get(`${prefix}.min.isr`) : SAFE.minIsr }
     }
   }
-  if (isQueueTopic(name)) return SAFE
+  if (isQueueTopic(name) || isResultsName(name)) return SAFE
   if (DEAD_LETTER_TOPIC.test(name) && config.topicConfigs(name).has('errors.deadletterqueue.group.enable')) return SAFE
   const { restoredReplicas, hasDefaultReplicas } = topicAnnotations(image.configs, name)
   if (restoredReplicas !== undefined) return { replicas: restoredReplicas, minIsr: 1 }

@@ -15,7 +15,7 @@ import { takeAt } from '../delay/source-log.ts'
 import { readDerivedId, readStoredId } from '../jobs/message-id.ts'
 import type { LockChange } from '../sessionless/calls.ts'
 import type { SharePartition } from '../share/share-partition.ts'
-import { resultRecord } from './format.ts'
+import { resultIdAt, resultRecord } from './format.ts'
 
 /** The worker gets a response after this long, and the write goes on. */
 const WAIT_MS = 10_000
@@ -26,17 +26,22 @@ export interface ResultWriterParts {
   readonly encryption: Pick<Encryption, 'inherit'>
 }
 
+interface Ids {
+  readonly id: Buffer
+  readonly resultId: Buffer
+}
+
 /** What the results of one partition need before their locks are judged, after which nothing may be awaited. */
 export interface Prepared {
   readonly topic: string
   readonly index: number
   readonly token: string
   /** By offset. A job whose record is gone has no id. */
-  readonly ids: ReadonlyMap<number, Buffer>
+  readonly ids: ReadonlyMap<number, Ids>
 }
 
 /** By offset. */
-export type StoredResults = ReadonlyMap<number, { readonly id: Buffer; readonly value: Uint8Array }>
+export type StoredResults = ReadonlyMap<number, Ids & { readonly value: Uint8Array }>
 
 export class ResultWriter {
   /** Is called once the results are durable. */
@@ -65,16 +70,15 @@ export class ResultWriter {
     return null
   }
 
-  async #idsOf(partition: Partition, entries: readonly LockChange[]): Promise<Map<number, Buffer>> {
+  async #idsOf(partition: Partition, entries: readonly LockChange[]): Promise<Map<number, Ids>> {
     const { topic, index, log } = partition
     const offsets = entries.flatMap(({ offset }) => (offset >= 0 && offset < log.logEndOffset ? offset : []))
     const nextTurn = () => new TimeBudget(this.#parts.host, 'bulk', 'reading the ids of jobs').next()
     const ids = await takeAt(partition, offsets, nextTurn, ({ offset, timestamp }, headers) => {
       const stored = readStoredId(headers)
-      const id = stored
-        ? Buffer.from(stored)
-        : Buffer.from(readDerivedId(topic, { partition: index, offset, timestamp }, headers))
-      return [offset, id] as const
+      const place = { partition: index, offset, timestamp }
+      const id = stored ? Buffer.from(stored) : Buffer.from(readDerivedId(topic, place, headers))
+      return [offset, { id, resultId: stored ? id : Buffer.from(resultIdAt(place)) }] as const
     })
     return new Map(ids)
   }
@@ -86,11 +90,11 @@ export class ResultWriter {
   store(share: SharePartition, { ids, token, ...target }: Prepared, successes: readonly LockChange[]): Promise<number> {
     const results: StoredResults = new Map(
       successes.flatMap(({ offset, result: value }) => {
-        const id = ids.get(offset)
-        return value === null || id === undefined ? [] : [[offset, { id, value }] as const]
+        const own = ids.get(offset)
+        return value === null || own === undefined ? [] : [[offset, { ...own, value }] as const]
       }),
     )
-    const records = Array.from(results.values(), ({ id, value }) => resultRecord(id, value))
+    const records = Array.from(results.values(), ({ resultId, value }) => resultRecord(resultId, value))
     const copy = { ...target, batch: buildBatch({ records }), isOversized: true }
     const offsets = successes.map(({ offset }) => offset)
     const stored = share.outbox!.finish(offsets, token, copy).then(({ errorCode, errorMessage }) => {

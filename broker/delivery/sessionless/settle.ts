@@ -12,6 +12,9 @@ import type { SharePartition } from '../share/share-partition.ts'
 import { type ChangeRequest, type LockChange, NOT_GIVEN, OUTCOME, statusOf } from './calls.ts'
 import type { LeaderContext } from './leader-context.ts'
 
+/** Outlasts an attempt to reach the results' leader and the pause before the worker's next one. */
+const RESULT_LOCK_MS = 30_000
+
 /** An entry that was applied, and its place in the request. */
 interface Applied {
   readonly at: number
@@ -41,7 +44,7 @@ export async function settle(
   const indexes = [...new Set(entries.map(({ partition }) => partition))]
   const longestMs = entries.reduce((max, { renewalMs, delayMs }) => Math.max(max, renewalMs, delayMs), 0)
   const opened = await Promise.all(indexes.map((index) => context.partitions.open(request, index, longestMs)))
-  const prepared = withResults.length === 0 ? null : await prepareResults(context, opened, withResults)
+  const prepared = withResults.length === 0 ? null : await prepareResults(context, opened, entries)
   const outcomes: number[] = []
   const changes = new Map<SharePartition, Changes>()
   const ended = indexes.map(() => new Set<number>())
@@ -109,16 +112,26 @@ export async function settle(
   return { outcomes }
 }
 
-/** Leaves out the partitions whose results cannot be stored at present. */
+/**
+ * Leaves out the partitions whose results cannot be stored at present. The worker has stopped renewing the locks of its
+ * successes, so they are prolonged. Otherwise a change of the results' leader would make these jobs run again.
+ */
 async function prepareResults(
-  { resultWriter }: LeaderContext,
+  { host, resultWriter }: LeaderContext,
   opened: readonly (SharePartition | number)[],
   entries: readonly LockChange[],
 ) {
   const all = new Map<SharePartition, Prepared>()
   const prepare = async (share: SharePartition) => {
     const own = entries.filter(({ partition }) => partition === share.key.partition)
-    const prepared = own.length === 0 ? null : await resultWriter.prepare(share, own)
+    const withResults = own.filter(({ result }) => result !== null)
+    if (withResults.length === 0) return
+    const nowMs = host.clock.monotonic()
+    for (const { memberId, offset, stateEpoch } of own.filter((entry) => statusOf(entry) === 'success')) {
+      const isHeld = stateEpoch === share.stateEpoch && share.records?.isHeldBy(memberId, offset, nowMs)
+      if (isHeld) share.records!.prolong(offset, nowMs + RESULT_LOCK_MS)
+    }
+    const prepared = await resultWriter.prepare(share, withResults)
     if (prepared !== null) all.set(share, prepared)
   }
   await Promise.all(opened.filter((share) => typeof share !== 'number').map(prepare))

@@ -71,9 +71,13 @@ export class Settler {
     const { host, leaderOf } = this.#options
     const endMs = host.clock.monotonic() + COORDINATOR_CHANGE_MS
     const outcomes: number[] = entries.map(() => OUTCOME.UNAVAILABLE)
+    // A renewal must not wait for the leader of the results.
+    const hasResults = entries.some((entry) => entry.status === 'success' && entry.result !== undefined)
+    const callOf = (entry: Settlement) =>
+      `${leaderOf(of, entry.partition)} ${hasResults && entry.status === 'renew' ? 'renew' : kindOf(entry)}`
     let open = [...entries.keys()]
     for (let isRetry = false; open.length > 0 && (!isRetry || (await this.#pause(endMs))); isRetry = true) {
-      const byCall = Map.groupBy(open, (at) => `${leaderOf(of, entries[at]!.partition)} ${kindOf(entries[at]!)}`)
+      const byCall = Map.groupBy(open, (at) => callOf(entries[at]!))
       open = []
       const sends = Array.from(byCall.values(), async (places) => {
         const first = entries[places[0]!]!

@@ -6,7 +6,7 @@ import { BROKER_PRINCIPAL, CLUSTER_NAME, OPERATION, type Operation, type Resourc
 import type { ApiName } from '../../../protocol/apis.ts'
 import { CATALOG_TOPIC, isReservedTopic } from '../../../protocol/internal-topics.ts'
 import { owningGroup } from '../../../protocol/subscribers.ts'
-import { delayTargetOf, viewSourceOf } from '../../metadata/derived-topics.ts'
+import { delayTargetOf, isResultsName, viewSourceOf } from '../../metadata/derived-topics.ts'
 import { collisionKey, type MetadataImage } from '../../metadata/image.ts'
 import type { Audit, Requester } from '../audit/audit.ts'
 import type { AccessDecision, Authorizer } from './authorizer.ts'
@@ -72,6 +72,7 @@ export class Access {
   /** The decision with its reason, and the deciding ACL if there is one. */
   decide(operation: Operation, type: ResourceType, name: string): AccessDecision {
     if (type === 'topic' && isReservedOperation(operation, name)) return RESERVED
+    if (type === 'topic' && this.#forgesResults(operation, name)) return RESERVED
     if (type === 'topic' && this.harmsRegistry(operation, name)) return REGISTRY_TOPIC
     if (this.#isOperatorOnly(operation, type, name)) return OPERATOR_ONLY
     if (type === 'topic' && this.isRestricted) return this.#decideOnTopic(operation, name)
@@ -122,6 +123,7 @@ export class Access {
     const isReserved =
       isReservedOperation('create', name) ||
       this.harmsRegistry('create', name) ||
+      this.#forgesResults('create', name) ||
       this.#isOperatorOnly('create', 'topic', name)
     const onCluster = isReserved ? RESERVED : this.decide('create', 'cluster', CLUSTER_NAME)
     return onCluster.isAllowed ? onCluster : this.decide('create', 'topic', name)
@@ -145,6 +147,11 @@ export class Access {
 
   clusterOperations(): number {
     return this.allowsCluster('describe') ? this.operationsOn('cluster', CLUSTER_NAME) : 0
+  }
+
+  /** Workers' results are trusted, so no ACL lets a client create or fill their topic, also before it has ACLs. */
+  #forgesResults(operation: Operation, topic: string): boolean {
+    return (operation === 'create' || operation === 'write') && this.isRestricted && isResultsName(topic)
   }
 
   #isOperatorOnly(operation: Operation, type: ResourceType, name: string): boolean {

@@ -62,6 +62,8 @@ const FILTERED: Readonly<Record<'other group' | 'labels', JobStatus>> = {
   labels: { state: 'skipped', detail: "Its labels do not match the group's rule." },
 }
 
+export const LETTERS_CUT_SHORT = unknownStatus('There are too many dead letters to search them all for it.')
+
 const isFiltered = (status: JobStatus): boolean => Object.values(FILTERED).includes(status)
 
 /** The result of a search for one record's dead letter; null if the caller may not read the dead letters. */
@@ -145,7 +147,7 @@ export async function statusOfRecord(
     const found = await findLetter(isOfLastRun)
     if (found === null) return await orResult(unknownStatus("You may not search the group's dead letters for it."))
     if (found.letter !== undefined) return await statusOfLetter(context, target, found.letter)
-    if (!found.isComplete) return unknownStatus('There are too many dead letters to search them all for it.')
+    if (!found.isComplete) return LETTERS_CUT_SHORT
     // Logs are deleted in segments, so a dead letter can go before its original.
     if (ageMs >= deadLetterRetentionMs(queue)) return await orResult(unrecorded)
   }

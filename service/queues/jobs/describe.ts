@@ -11,7 +11,7 @@ import type { QueueContext } from '../context.ts'
 import { type Group, type Queue, topicOf } from '../definition.ts'
 import { QueueError } from '../errors.ts'
 import { skipReason } from '../inspect/delivery-state.ts'
-import { isCancellable, type Letters, statusOfLetter, statusOfRecord } from '../inspect/fate.ts'
+import { isCancellable, LETTERS_CUT_SHORT, type Letters, statusOfLetter, statusOfRecord } from '../inspect/fate.ts'
 import { originOf } from '../message-format.ts'
 import { findResult } from '../results/read.ts'
 import { type Found, isCancelledNow, type Located, type Lookup, locate, search } from './locate.ts'
@@ -51,11 +51,12 @@ export async function describeJob(context: QueueContext, caller: ProjectCaller, 
   }
 }
 
-/** As `describeJob`, for one group, from which the caller may consume. */
+/** As `describeJob`, for one group, from which the caller may consume. That suffices to learn the job's end. */
 export async function describeInGroup(lookup: Lookup, { queue, group }: QueueGroup): Promise<InGroup> {
-  const found = (await examine(lookup, queue, [group])).found[0]!
-  if (found.status.detail === CUT_SHORT) throw unavailable(CUT_SHORT)
-  return found
+  const found = (await examine({ ...lookup, searchesLetters: true }, queue, [group])).found[0]!
+  if (found.status.detail === CUT_SHORT || found.status === LETTERS_CUT_SHORT) throw unavailable(CUT_SHORT)
+  const isHidden = found.status.state === 'dead' && group.deadLetters !== null && !mayReadLetters(lookup, queue, group)
+  return isHidden ? { status: { state: 'dead', detail: 'It has failed for good.' }, record: undefined } : found
 }
 
 async function examine(lookup: Lookup, queue: Queue, groups: readonly Group[]) {
@@ -140,9 +141,12 @@ async function withoutRecord(lookup: Lookup, target: QueueGroup): Promise<InGrou
   return { status: await statusOfLetter(lookup.context, target, record), record }
 }
 
+const mayReadLetters = ({ context, caller }: Lookup, queue: Queue, group: Group): boolean =>
+  context.access.allows(caller, 'ConsumeDeadLetters', queue, group)
+
 /** null if the caller may not read the group's dead letters. */
 async function searchLetters(lookup: Lookup, { queue, group }: QueueGroup, sentAtMs: number): Promise<Found | null> {
   if (group.deadLetters === null) return { records: [], isComplete: true }
-  if (!lookup.context.access.allows(lookup.caller, 'ConsumeDeadLetters', queue, group)) return null
+  if (!lookup.searchesLetters && !mayReadLetters(lookup, queue, group)) return null
   return await search(lookup, group.deadLetters, sentAtMs - MAX_CLOCK_SKEW_MS)
 }

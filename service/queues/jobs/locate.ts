@@ -27,6 +27,8 @@ export interface Lookup {
   readonly context: QueueContext
   readonly caller: ProjectCaller
   readonly id: string
+  /** The dead letters are searched whatever the caller's rights, so their details have to be hidden afterwards. */
+  readonly searchesLetters?: true
 }
 
 export interface JobRecord {

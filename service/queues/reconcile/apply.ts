@@ -3,6 +3,7 @@
 
 import type { ServicePort } from '../../../broker/api/service-port.ts'
 import { ABSENT, check, type Entry, put, remove } from '../../../broker/coordinator/catalog/entries.ts'
+import { isResultsName, resultsName } from '../../../broker/metadata/derived-topics.ts'
 import { isKafkaMode } from '../../../protocol/queue-settings.ts'
 import { type Group, QUEUE_STATUSES, QUEUES, type Queue, resultsOf, topicOf } from '../definition.ts'
 import { keepReferences } from '../references.ts'
@@ -28,7 +29,14 @@ export async function applyQueue(context: ApplyContext, entry: Entry<Queue>): Pr
   const { key: id, value: queue, revision } = entry
   const maxAcls = services.config.get('milena.queues.max.acls')
   // A queue keeps the ACLs that it has from an earlier release or a higher limit, until it needs more.
-  await admin.setAcls(queuePatterns(queue), (count) => wantedAcls(services, queue, Math.max(count, maxAcls)))
+  const setAcls = (of: Queue) =>
+    admin.setAcls(queuePatterns(of), (count) => wantedAcls(services, of, Math.max(count, maxAcls))).then(() => of)
+  const refusals: AdminRefusal[] = []
+  const wanted = await setAcls(queue).catch((error: unknown) => {
+    if (!(error instanceof AdminRefusal)) throw error
+    refusals.push(error)
+    return setAcls(withoutNewResults(services, queue))
+  })
   if (queue.download !== undefined && !queue.isDeleted) {
     await resumeRestore(services, entry)
     return false
@@ -38,8 +46,7 @@ export async function applyQueue(context: ApplyContext, entry: Entry<Queue>): Pr
     await admin.deleteTopic(name)
   }
   if (queue.isDeleted) await keepReferences(services, queue)
-  const refusals: AdminRefusal[] = []
-  const consumerGroupIds = queue.isDeleted ? [] : await createResources(context, queue, refusals)
+  const consumerGroupIds = queue.isDeleted ? [] : await createResources(context, wanted, refusals)
   const status = catalog.get(QUEUE_STATUSES, id)
   if (status?.value.version !== queue.version) {
     // A request can succeed while this node's metadata lags, and the offset has to cover the groups' configs.
@@ -64,21 +71,25 @@ export async function applyQueue(context: ApplyContext, entry: Entry<Queue>): Pr
 
 /**
  * Resolves to the ids of the groups that cannot become share groups. A topic whose new configs are refused keeps its
- * old ones and adds to `refusals`, so that it does not hold up every later change of the queue.
+ * old ones and adds to `refusals`, so that it does not hold up every later change of the queue. Neither does a topic
+ * for results that cannot be created.
  */
 async function createResources({ services, admin, started }: ApplyContext, queue: Queue, refusals: AdminRefusal[]) {
   const canBeTiered = services.config.get('remote.log.storage.system.enable')
   const topics = wantedTopics(queue, canBeTiered, mayEndStandstill(services.metadata.image, topicOf(queue)))
+  const missing = new Set<string>()
   for (const topic of topics.map((one) => withBackupChoice(services, queue, one))) {
     await admin.ensureTopic(topic).catch((error: unknown) => {
-      if (!(error instanceof AdminRefusal && services.metadata.image.topics.byName(topic.name))) throw error
+      const exists = services.metadata.image.topics.byName(topic.name) !== undefined
+      if (!(error instanceof AdminRefusal && (exists || isResultsName(topic.name)))) throw error
+      if (!exists) missing.add(topic.name)
       refusals.push(error)
     })
   }
   for (const { groupId, configs } of queue.groups.flatMap((group) => shareGroupsOf(queue, group))) {
     await admin.setGroupConfigs(groupId, configs)
   }
-  const images = topics.map(({ name }) => services.metadata.image.topics.byName(name))
+  const images = topics.flatMap(({ name }) => (missing.has(name) ? [] : services.metadata.image.topics.byName(name)))
   if (images.includes(undefined)) throw new AdminFailure('a new topic is not in the metadata of this node yet')
   const layout = [queue.version, ...images.map((image) => `${image?.id}:${image?.partitions.length}`)].join()
   const status = services.catalog.get(QUEUE_STATUSES, queue.id)?.value
@@ -91,6 +102,15 @@ async function createResources({ services, admin, started }: ApplyContext, queue
   }
   started.set(queue.id, layout)
   return consumerGroupIds
+}
+
+/** A topic must not be created without its ACLs, and the rest of the queue must not wait for those. */
+function withoutNewResults({ metadata }: ServicePort, queue: Queue): Queue {
+  const groups = queue.groups.map((group) => {
+    const { hasResults: _, ...without } = group
+    return metadata.image.topics.byName(resultsName(group.id)) === undefined ? without : group
+  })
+  return { ...queue, groups }
 }
 
 /** Results are backed up exactly if their queue's topic is, which the operator may have chosen for that topic alone. */

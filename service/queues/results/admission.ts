@@ -6,6 +6,7 @@ import { resultsName } from '../../../broker/metadata/derived-topics.ts'
 import { isKafkaMode } from '../../../protocol/queue-settings.ts'
 import type { GrantedGroup, QueueGroup } from '../access.ts'
 import type { QueueContext } from '../context.ts'
+import type { Queue } from '../definition.ts'
 
 /** Below the time that a worker waits for a response. Its next attempt waits again. */
 const CREATION_WAIT_MS = 3000
@@ -32,26 +33,32 @@ export function resultRefusal({ services }: QueueContext, { queue, group }: Queu
 }
 
 /**
- * Resolves to the entries as they are to be applied. If the topic cannot be created in time, the leaders find that too,
- * and only the entries with results are unavailable.
+ * Resolves to the reason why the entries' results and progress cannot be taken, or to null. If the topic is not created
+ * in time, the leaders find that too, and only the entries with results are unavailable.
  */
-export async function admitResults<Given extends Entry>(
-  context: QueueContext,
-  found: GrantedGroup,
-  entries: readonly Given[],
-): Promise<readonly Given[]> {
-  if (!entries.some(hasResult)) return entries
+export async function admitReports(context: QueueContext, found: GrantedGroup, entries: readonly Entry[]) {
+  if (!entries.some(hasReport)) return null
+  const refusal = resultRefusal(context, found)
+  if (refusal !== null || !entries.some(hasResult)) return refusal
   const { services, store } = context
   const { caller, queue, group } = found
-  if (!group.hasResults || services.metadata.image.topics.byName(resultsName(group.id)) === undefined) {
+  const hasTopic = () => services.metadata.image.topics.byName(resultsName(group.id)) !== undefined
+  if (!group.hasResults || !hasTopic()) {
     const { version } = await store.update(caller, queue.id, (next) => {
       const groups = next.groups.map((one) => (one.id === group.id ? { ...one, hasResults: true as const } : one))
       return next.groups.some((one) => one.id === group.id && !one.hasResults) ? { ...next, groups } : null
     })
-    await store.whenApplied(queue.id, version, CREATION_WAIT_MS)
+    const isApplied = await store.whenApplied(queue.id, version, CREATION_WAIT_MS)
     caller.confirm()
+    // A definition is applied without this topic only if the controller has refused it.
+    if (isApplied && !hasTopic()) return "The topic for the group's results cannot be created. The nodes' logs say why."
   }
-  if (services.queueStorage.hasRoomForResults(queue.projectId)) return entries
+  return null
+}
+
+/** The entries as they are to be applied. */
+export function withinQuota<Given extends Entry>({ services }: QueueContext, queue: Queue, entries: readonly Given[]) {
+  if (!entries.some(hasResult) || services.queueStorage.hasRoomForResults(queue.projectId)) return entries
   // Only finished jobs make room, so the job is done all the same.
   return entries.map((entry) => (hasResult(entry) ? { ...entry, result: OVER_QUOTA } : entry))
 }

@@ -1,6 +1,6 @@
 // Finds the result of a job that is done, and gives results the form that the API shows.
 
-import type { JobResult } from '../../../broker/api/service-port.ts'
+import { type JobResult, resultIdOf } from '../../../broker/api/service-port.ts'
 import { resultsName } from '../../../broker/metadata/derived-topics.ts'
 import { isJson } from '../../../client/records/json-parse.ts'
 import type { ConsumedRecord } from '../../../client/records/record.ts'
@@ -17,15 +17,16 @@ const MAX_DEPTH = 200
 /** The queue's topic may get more partitions later, so their number cannot decide. */
 export const resultIndexOf = ({ partitionCount }: Queue, partition: number): number => partition % partitionCount
 
-/** A Kafka client with the right ACLs can write anything into the topic. */
+/** A super user can write anything into the topic. */
 export function doneWith({ kind, text }: JobResult): JobStatus {
   if (kind === 'json' && isJson(text, MAX_DEPTH)) return { ...DONE, result: text }
   return { ...DONE, result_error: kind === 'json' ? 'The stored result is not JSON.' : text }
 }
 
 /** Resolves to undefined if the job has no result. Throws ServiceError. */
-export async function findResult({ context, caller, id }: Lookup, { queue, group }: QueueGroup, job: ConsumedRecord) {
+export async function findResult({ context, caller }: Lookup, { queue, group }: QueueGroup, job: ConsumedRecord) {
   const index = resultIndexOf(queue, job.partition)
+  const id = resultIdOf(job)
   const { result } = await atLeader(context, caller, 'The result cannot be read', async () =>
     context.services.results.find(topicImage(context, resultsName(group.id)), index, id, Number(job.timestamp)),
   )

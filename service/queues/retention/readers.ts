@@ -26,6 +26,10 @@ export const deadLetterLogs = ({ groups }: Queue): QueueLog[] =>
 export const resultLogs = ({ groups }: Queue): QueueLog[] =>
   groups.flatMap((group) => resultsOf(group) ?? []).map((topic) => ({ topic, groupIds: [] }))
 
+/** Leaves out those that the controller has refused to create. */
+export const resultTopicsOf = ({ services }: QueueNode, queue: Queue): TopicImage[] =>
+  resultLogs(queue).flatMap(({ topic }) => services.metadata.image.topics.byName(topic) ?? [])
+
 /** Asks the share coordinators. Unless `isComplete`, some groups seem to be done with nothing. */
 export async function readProgress({ services }: QueueNode, topics: readonly TopicImage[]) {
   const { positions, isComplete } = await services.queueGroups.positions(topics.map(({ id }) => id))

@@ -5,12 +5,15 @@ import { loadOperatorCalls } from '../../../broker/api/handlers/cluster/milena-c
 import { BROKER } from '../../../broker/api/local-client/local-client.ts'
 import { STANDARD_AUTHORIZER } from '../../../broker/config/authorizer-settings.ts'
 import { replicationDefaults } from '../../../broker/config/local-cluster.ts'
+import { messageIdOf } from '../../../broker/delivery/jobs/message-id.ts'
 import { MAX_RESULT_SIZE } from '../../../broker/delivery/results/format.ts'
 import { resultsName } from '../../../broker/metadata/derived-topics.ts'
 import { MILENA_FEATURE } from '../../../broker/metadata/features.ts'
 import { callBackups, restoreQueue } from '../../../client/admin/backups.ts'
 import { alterConfigs, topicResource } from '../../../client/admin/configs.ts'
+import { readChunks } from '../../../client/records/reader.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { buildBatch } from '../../../protocol/records/builder.ts'
 import '../../../service/queues/restore/define.ts'
 import { STORAGE_QUOTA } from '../../../service/queues/storage-quota.ts'
 import { allow } from '../../broker/security/secured.ts'
@@ -21,6 +24,7 @@ import { failure, QueueCluster } from './queue-cluster.ts'
 
 await loadOperatorCalls()
 
+const PLAIN = { key: null, value: Buffer.from('1'), headers: [] }
 const UNKNOWN_JOB = [404, 10240460]
 
 async function start(nodeCount: number, properties = {}) {
@@ -244,6 +248,70 @@ await t.test('on three nodes', async (t) => {
     t.strictSame([hasTopic(one.groupId), hasTopic(other.groupId)], [false, false])
   })
 
+  await t.test('a purge erases a result that is stored while it runs', async (t) => {
+    const created = await cluster.createQueue({})
+    await finish(created, { result: 1 })
+    await jobs.send(created.queue, { body: 2 })
+    const [{ handler }] = await jobs.receive(created.group)
+    const { delay } = cluster.nodes.services(1)
+    const discard = delay.discard.bind(delay)
+    const gate = Promise.withResolvers<void>()
+    await jobs.send(created.queue, { body: 4, delay_time: HOUR_MS })
+    delay.discard = (...partition) => gate.promise.then(() => discard(...partition))
+    const purge = cluster.begin('POST', `${created.queue}/purge`)
+    await jobs.wait(500)
+    await ack(created.group, [{ handler, status: 'success', result: 2 }])
+    t.equal(storedCount(created.groupId), 2)
+    gate.resolve()
+    await cluster.complete(purge)
+    t.equal(storedCount(created.groupId), 0)
+  })
+
+  await t.test('an unfinished job keeps only the results of its own partition', async (t) => {
+    const { topic, group, groupId } = await cluster.createQueue({ ...SHORT, expire: false })
+    for (const index of [0, 1]) {
+      const client = await cluster.nodes.connect(cluster.nodes.services(1).router.leaderOf(topic, index))
+      await client.produce(topic, buildBatch({ records: [PLAIN] }), { index })
+      const [job] = await cluster.receive(group, 'lock_seconds=600')
+      if (index === 1) await jobs.answer(group, job!, 'success', { result: 1 })
+    }
+    t.equal(storedCount(groupId), 1)
+    await jobs.wait(150_000)
+    t.equal(storedCount(groupId), 0)
+  })
+
+  await t.test("a job does not run again while its results' leader is replaced", async (t) => {
+    const leaderOf = (topic: string) => cluster.nodes.services(1).router.leaderOf(topic, 0)
+    const create = async (left = 30) => {
+      const one = await cluster.createQueue({ queue_mode: 'FIFO' })
+      await finish(one, { result: 0 })
+      const isApart = ![1, leaderOf(one.topic)].includes(leaderOf(resultsName(one.groupId)))
+      return isApart || left === 0 ? one : await create(left - 1)
+    }
+    const { queue, group, groupId } = await create()
+    const unused = await cluster.createQueue({})
+    const [id] = await jobs.send(queue, { body: 1 })
+    const [{ handler }] = await cluster.receive(group, 'lock_seconds=2')
+    const lostId = leaderOf(resultsName(groupId))
+    const { privateCalls } = cluster.nodes.services(leaderOf((await cluster.ok('GET', queue)).kafka_topic))
+    const attempt = privateCalls.attempt.bind(privateCalls)
+    let isCut = true
+    privateCalls.attempt = (to, call, ...rest) => attempt(isCut && call.name === 'IssueToken' ? -1 : to, call, ...rest)
+    const message = [{ handler, status: 'success', result: 1 }]
+    const first = cluster.begin('POST', `${group}/ack`, { independent: true, message })
+    await jobs.wait(3000)
+    t.strictSame(await jobs.receive(group), [])
+    cluster.nodes.node(lostId).crash()
+    isCut = false
+    await jobs.wait(20_000)
+    await cluster.complete(first)
+    t.strictSame((await ack(group, message)).body.results, ['confirmed'])
+    t.equal((await jobs.status(queue, id!)).result, 1)
+    t.equal((await jobs.status(unused.queue, await finish(unused, { result: 2 }))).result, 2, 'a first result too')
+    await cluster.startNode(lostId)
+    await jobs.wait(15_000)
+  })
+
   await t.test('a result stays for as long as its job, and then goes', async (t) => {
     const created = await cluster.createQueue({ ...SHORT, expire: false }, [{ name: 'a' }, { name: 'slow' }])
     const id = await finish(created, { result: 'kept' })
@@ -366,6 +434,8 @@ await t.test('results are encrypted, backed up and restored as their queue is', 
     alterConfigs(asOperator(), topicResource(created.topic), { 'milena.encryption.enable': 'true' }),
   )
   const id = await finish(created, { result: 'TOP SECRET' })
+  await (await cluster.nodes.connect(1)).produce(created.topic, buildBatch({ records: [PLAIN] }))
+  await jobs.answer(created.group, (await jobs.receive(created.group))[0]!, 'success', { result: 'of Kafka' })
   await jobs.wait(1000)
   t.not(cluster.nodes.filesWith(1, 'IN THE CLEAR').length, 0)
   t.strictSame(cluster.nodes.filesWith(1, 'TOP SECRET'), [])
@@ -377,6 +447,11 @@ await t.test('results are encrypted, backed up and restored as their queue is', 
   await jobs.wait(20_000)
   const back = { queue: '/queues/mail', group: '/queues/mail/groups/a' }
   t.has(await cluster.ok('GET', `${back.group}/jobs/${id}/wait`), { state: 'done', result: 'TOP SECRET' })
+  const restored = (await cluster.ok('GET', back.queue)).kafka_topic
+  const endOffset = BigInt(cluster.nodes.services(1).replicas.partition(restored, 0)!.log.logEndOffset)
+  const chunks = readChunks(asOperator(), restored, [{ partition: 0, offset: 0n, endOffset }])
+  const last = (await cluster.complete(Array.fromAsync(chunks))).flatMap(({ records }) => records).at(-1)!
+  t.equal((await jobs.status(back.queue, messageIdOf(restored, last))).result, 'of Kafka')
   t.equal((await jobs.status(back.queue, await finish(back, { result: 'NEW SECRET' }))).result, 'NEW SECRET')
   t.strictSame(cluster.nodes.filesWith(1, 'P SECRET').concat(cluster.nodes.filesWith(1, 'NEW SECRET')), [])
 })
@@ -392,6 +467,83 @@ await t.test("a queue's own choice of backups holds for its results", async (t) 
   await cluster.complete(alterConfigs(asOperator(), topicResource(created.topic), { 'milena.backup.enable': 'true' }))
   await jobs.wait(7000)
   t.equal(choiceOf(resultsName(created.groupId)), 'true')
+})
+
+await t.test('results gain replicas when the cluster grows', async (t) => {
+  const { cluster, jobs, finish } = await start(1)
+  const created = await cluster.createQueue({})
+  await finish(created, { result: 1 })
+  for (const id of [2, 3]) await cluster.startNode(id)
+  const countsOf = (topic: string) =>
+    cluster.nodes
+      .services(1)
+      .metadata.image.topics.byName(topic)!
+      .partitions.map(({ isr }) => isr.length)
+  const counts = () => [created.topic, resultsName(created.groupId)].flatMap(countsOf)
+  for (let left = 60; left > 0 && counts().some((count) => count < 3); left--) await jobs.wait(10_000)
+  t.strictSame(counts(), [3, 3, 3, 3, 3, 3])
+})
+
+await t.test('no client can create or fill the topic of results', async (t) => {
+  const { cluster, finish } = await start(1, {
+    'authorizer.class.name': STANDARD_AUTHORIZER,
+    'super.users': 'User:admin;RestUser:admin',
+    'allow.everyone.if.no.acl.found': 'true',
+  })
+  const created = await cluster.createQueue({})
+  const name = resultsName(created.groupId)
+  const local = cluster.nodes.localClient(1)
+  const topics = [name, name.replace('.', '_'), 'job-results.mine'].map((name) => ({
+    name,
+    numPartitions: 1,
+    replicationFactor: 1,
+    assignments: [],
+    configs: [],
+  }))
+  const response = await cluster.complete(
+    local.send({ ...BROKER, principal: 'User:eve' }, 'CreateTopics', { topics, timeoutMs: 5000, validateOnly: false }),
+  )
+  t.strictSame(
+    response!.topics.flatMap((one) => (one.errorCode === ErrorCode.NONE ? one.name : [])),
+    ['job-results.mine'],
+  )
+  await finish(created, { result: 1 })
+  const creations = [{ ...allow('write', 'topic', '*'), principal: 'User:ANONYMOUS' }]
+  await cluster.complete(local.send(BROKER, 'CreateAcls', { creations }))
+  const client = await cluster.nodes.connect(1)
+  t.equal(
+    (await client.produce(name, buildBatch({ records: [PLAIN] }))).errorCode,
+    ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+  )
+})
+
+await t.test('a queue goes on without results if their topic cannot be created', async (t) => {
+  // The queue's topic and its inlet have three partitions each.
+  const { cluster, jobs, ack } = await start(1, { 'milena.limit.partitions': '6' })
+  const { queue, group } = await cluster.createQueue({})
+  await jobs.send(queue, { body: 1 })
+  const [{ handler }] = await jobs.receive(group)
+  t.strictSame((await ack(group, [{ handler, status: 'success', result: 1 }])).body.results, ['no_results'])
+  t.strictSame((await ack(group, [{ handler, status: 'success' }])).body.results, ['confirmed'])
+  const { groups } = await cluster.ok('POST', `${queue}/groups`, { groups: [{ name: 'b' }] })
+  t.equal((await jobs.receive(`${queue}/groups/${groups[0].id}`)).length, 1)
+  await cluster.ok('POST', `${queue}/purge`)
+})
+
+await t.test('a wait tells how its job has ended to a caller who may not read dead letters', async (t) => {
+  const { cluster, jobs, finish } = await start(1)
+  const created = await cluster.createQueue(LETTERS)
+  const { queue, group } = created
+  const done = await finish(created, {})
+  const dead = await finish(created, { status: 'reject', reason: 'SECRET' })
+  await jobs.wait(1000)
+  const policies = [{ effect: 'Deny', users: ['admin'], actions: ['DMS:ConsumeDeadLetters'] }]
+  await cluster.ok('PUT', `${queue}/policies`, { policies })
+  t.equal((await cluster.ok('GET', `${group}/jobs/${done}/wait`)).state, 'done')
+  t.strictSame(await cluster.ok('GET', `${group}/jobs/${dead}/wait`), {
+    state: 'dead',
+    detail: 'It has failed for good.',
+  })
 })
 
 await t.test('results count in the quota, and a job ends even when they have no room', async (t) => {

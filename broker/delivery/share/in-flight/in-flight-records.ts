@@ -502,6 +502,12 @@ export class InFlightRecords {
     this.#runs.move(run, { kind: 'renew', untilMs, isLockKept: true, isGivenUp })
   }
 
+  /** Lets a held record's lock last until at least `untilMs`. A next leader need not know of that. */
+  prolong(offset: number, untilMs: number): void {
+    const { lockedUntilMs, isLockKept } = this.#runs.at(offset)!
+    if (lockedUntilMs < untilMs) this.#runs.move(this.#single(offset), { kind: 'renew', untilMs, isLockKept })
+  }
+
   /** Undoes the delivery of a held record. Returns whether that delivery was persisted, so that this must be too. */
   giveBack(offset: number): boolean {
     const run = this.#single(offset)
