@@ -114,8 +114,8 @@ export const QUEUE_MUTATIONS = {
   ),
   'queue: a forwarded dead letter is acknowledged only once it is stored': inQueue(
     OUTBOX,
-    'await copySender.append(token, copy)',
-    'runs[0].isMoving ? result : await copySender.append(token, copy)',
+    'await this.#parts.copySender.append(token, copy)',
+    'runs[0].isMoving ? saved : await this.#parts.copySender.append(token, copy)',
   ),
   'queue: a renewed lock survives its leader': inQueue(
     IN_FLIGHT,
@@ -145,7 +145,7 @@ export const QUEUE_MUTATIONS = {
   'queue: a retry delay survives its leader': inQueue(RESTORED, 'isLocked || endMs > nowMs', 'isLocked'),
   'queue: a short lock survives its leader': inQueue(IN_FLIGHT, 'outlivesLeader(ask.memberId) || ', ''),
   'queue: a FIFO lock is stored before its delivery': {
-    ...inQueue('broker/delivery/sessionless/save-deliveries.ts', 'share.settings.isFifo || ', ''),
+    ...inQueue('broker/delivery/sessionless/save-deliveries.ts', '(isFifo || ', '('),
     test: 'test/service/queues/visibility.slow.ts',
   },
   'queue: a record is delivered only once it is durable': {

@@ -19,6 +19,7 @@ t.test('exactly the tokens whose writes have succeeded count as stored', async (
     host: node.host,
     calls: { serve: ({ name }, handle) => handlers.set(name, handle) },
     replicas: { partitionById: () => partition },
+    config: { logConfigFor: () => partition.log.config },
     producerIds: { next: async () => nextProducerId++ },
     validations: { accept: (_partition, _rules, batch) => batch },
   })
