@@ -90,8 +90,6 @@ export const restoredBackup = whileDown(({ cluster }, id) => {
   const backup = StoppedDisk.copyOf(cluster, id)
   return (disk) => {
     cluster.note(`node ${id} is restored from a backup`)
-    // The leader knows that this member once had later entries. etcd stops, and the voter then copies the state anew.
-    cluster.expectErrors(id, /etcd process has stopped, and is started again.*tocommit is out of range/)
     disk.restore(backup)
     cluster.undoCleanStop(id)
   }
