@@ -149,7 +149,8 @@ export class ShareMachine implements StateMachine<ShareRecordInput> {
     const batches = value.stateBatches.map(toBatch)
     const endOffset = partedSnapshotEnd(value)
     // A crash can cut off the other parts, so the earlier state stays in force, and needed, until the last of them.
-    const earlier = endOffset === null || before === undefined ? null : (truncated(before, endOffset) ?? before)
+    const earlier =
+      endOffset === null || before === undefined ? null : (truncated(key.groupId, before, endOffset) ?? before)
     const kept = earlier === null ? batches : combine(earlier.batches, batches, startOffset)
     this.states.set(text, {
       attemptsSize: attemptsSize(kept),

@@ -161,7 +161,7 @@ export function changeEpoch(
   const state = machine.get(key)
   if (state === undefined || outdatedEpoch(machine, key, toEpoch) !== fromEpoch) return reply.only(DONE)
   const next = { ...state, leaderEpoch: toEpoch, offsetsEpoch: toEpoch }
-  const kept = truncated(next, endOffset)
+  const kept = truncated(key.groupId, next, endOffset)
   if (kept === null) return writeParts(reply, changeRecords(machine, key, state, next, []), DONE)
   const fields = { group: key.groupId, topicId: key.topicId, partition: key.partition, endOffset }
   machine.host.logger.warn("share: a group's position is set back, because the log has lost records", fields)

@@ -3,7 +3,13 @@
 // PersisterStateBatchCombiner.
 
 import { firstEndingFrom, type OffsetRange, subtractRanges } from '../../../protocol/offset-ranges.ts'
-import { ARCHIVING, AVAILABLE, joined, type StateBatch } from '../../../protocol/share-record-state.ts'
+import {
+  ARCHIVING,
+  AVAILABLE,
+  CANCELLATIONS_ID,
+  joined,
+  type StateBatch,
+} from '../../../protocol/share-record-state.ts'
 import { cutRemovals, type Removals } from '../../../protocol/share-removals.ts'
 
 export const UNKNOWN_EPOCH = -1
@@ -47,14 +53,16 @@ export function hasOffsets({ startOffset, batches }: ShareState): boolean {
 }
 
 /** The state without what it says of the offsets from `endOffset` on; null if it says nothing of them. */
-export function truncated<State extends ShareProgress>(state: State, endOffset: number): State | null {
+export function truncated<State extends ShareProgress>(groupId: string, state: State, endOffset: number): State | null {
   if (state.startOffset <= endOffset && (state.batches.at(-1)?.lastOffset ?? -1) < endOffset) return null
   const batches = state.batches
     .filter(({ firstOffset }) => firstOffset < endOffset)
     .map((batch) => ({ ...batch, lastOffset: Math.min(batch.lastOffset, endOffset - 1) }))
-  const deliveryCompleteCount = batches
+  const completedCount = batches
     .filter(({ deliveryState }) => COMPLETED.has(deliveryState))
     .reduce((count, { firstOffset, lastOffset }) => count + lastOffset - firstOffset + 1, 0)
+  // The cancellations are counted since the queue's creation, so their batches do not add up to their count.
+  const deliveryCompleteCount = groupId === CANCELLATIONS_ID ? state.deliveryCompleteCount : completedCount
   const removals = state.removals && { removals: cutRemovals(state.removals, endOffset) }
   return { ...state, ...removals, startOffset: Math.min(state.startOffset, endOffset), batches, deliveryCompleteCount }
 }

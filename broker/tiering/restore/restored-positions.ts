@@ -125,7 +125,7 @@ async function writeShare({ image, shareState, snapshot }: GroupOptions, share: 
   const { groupId, topicId, partition, ...saved } = share
   const key = { groupId, topicId, partition }
   const { leaderEpoch } = image.topics.byId(topicId)!.partitions[partition]!
-  const state = truncated(saved, endOf(snapshot, topicId, partition)) ?? saved
+  const state = truncated(groupId, saved, endOf(snapshot, topicId, partition)) ?? saved
   const { stateEpoch } = checked(await shareState.read(key, leaderEpoch), `group ${groupId}`)
   for (let from = 0; from === 0 || from < state.batches.length; from += MAX_WRITE_BATCHES) {
     const batches = state.batches.slice(from, from + MAX_WRITE_BATCHES)

@@ -13,7 +13,7 @@ export const FENCING_MUTATIONS = {
   "a share group's position is cut where its epoch ends": tested(
     POSITIONS,
     'broker/coordinator/share/share-state-events.ts',
-    'truncated(next, endOffset)',
+    'truncated(key.groupId, next, endOffset)',
     'null',
   ),
   'the handle of a lost record acknowledges no other': tested(

@@ -7,7 +7,7 @@ import { offsetsIn, pagesOf, revisionOf } from '../../../../broker/delivery/canc
 import { CancelledRecords } from '../../../../broker/delivery/cancel/cancelled-records.ts'
 import { MemoryPool, PoolHolder } from '../../../../host/memory/memory-pool.ts'
 import { simulate } from '../../../../host/simulated/simulation.ts'
-import type { StateBatch } from '../../../../protocol/share-record-state.ts'
+import { CANCELLATIONS_ID, type StateBatch } from '../../../../protocol/share-record-state.ts'
 import { seed } from '../../../host/implementations.ts'
 
 function setUp() {
@@ -101,9 +101,10 @@ await t.test('a page that is cut at the end of its log loses the offsets beyond 
   const cancelled = await newLeader()
   cancelled.add([3, 8, 9])
   await cancelled.whenSaved
-  t.equal(truncated(state, 10), null)
-  Object.assign(state, truncated(state, 9))
+  t.equal(truncated(CANCELLATIONS_ID, state, 10), null)
+  Object.assign(state, truncated(CANCELLATIONS_ID, state, 9))
   t.strictSame((await newLeader()).offsets, [3, 8])
+  t.equal(state.deliveryCompleteCount, 3, 'the count of all cancellations stays')
 })
 
 await t.test('a later page wins although its revision exceeds 32 bits, and another format is not read', async (t) => {
