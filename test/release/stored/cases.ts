@@ -3,7 +3,7 @@
 import { backup, instanceBackup, tiered } from './buckets.ts'
 import { dynamicVoters, etcdCluster, grown, recoveredEtcd, voters } from './clusters.ts'
 import { declared } from './declared.ts'
-import { attempts, groupLimits, jobControls, reminders } from './jobs.ts'
+import { attempts, groupLimits, jobControls, priorities, reminders } from './jobs.ts'
 import { cleanStop, compactedInlet, erased, killed, powerFailure, service } from './node-data.ts'
 import { initDirectory, mirror, recovered, strayLog } from './operator-data.ts'
 import { results } from './results.ts'
@@ -36,4 +36,5 @@ export const CASES: Readonly<Record<string, Case>> = {
   voters,
   'dynamic-voters': dynamicVoters,
   reminders,
+  priorities,
 }

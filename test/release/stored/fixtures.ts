@@ -9,6 +9,16 @@ import { CASES } from './cases.ts'
 /** A case waits for about half of its time. */
 const AT_A_TIME = 2
 
+const NEXT_NUMBER = Object.keys(RELEASES).length + 1
+
+/** The cases that no release knows yet, which this checkout writes itself. Their titles are like next/results. */
+export function unreleasedMatching(pattern = '') {
+  const all = Object.entries(CASES).flatMap(([name, { since }]) =>
+    since < NEXT_NUMBER ? [] : { number: NEXT_NUMBER, name, title: `next/${name}` },
+  )
+  return all.filter(({ title }) => new RegExp(pattern).test(title))
+}
+
 /** Those whose title, such as 0.5/killed, matches. */
 export function fixturesMatching(pattern = '') {
   const all = (Object.keys(RELEASES) as (keyof typeof RELEASES)[]).flatMap((release, index) =>
@@ -22,10 +32,12 @@ export function fixturesMatching(pattern = '') {
   return all.filter(({ title }) => new RegExp(pattern).test(title))
 }
 
-type Fixture = ReturnType<typeof fixturesMatching>[number]
-
 /** Builds this checkout first, and sets the exit code. */
-export async function reportEach(suite: string, fixtures: Fixture[], act: (fixture: Fixture) => Promise<void>) {
+export async function reportEach<Fixture extends { title: string }>(
+  suite: string,
+  fixtures: Fixture[],
+  act: (fixture: Fixture) => Promise<void>,
+) {
   if (fixtures.length === 0) throw new Error('no fixture is selected')
   milenaCommand(CURRENT)
   const report = new Report(suite)

@@ -1,5 +1,6 @@
 // What queues store about jobs: de-duplication ids, locks and retry delays since release 0.3, and since 0.7 a paused
-// group, cancelled and postponed messages, and a schedule. Since 0.9, an inlet has its cancellations in pages.
+// group, cancelled and postponed messages, and a schedule. Since 0.9 there are limits, priorities and long
+// delays, and an inlet has its cancellations in pages.
 
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
@@ -77,6 +78,38 @@ export const groupLimits: Case<void> = {
   },
 }
 
+export const priorities: Case<void> = {
+  since: 9,
+  async write({ checkout }) {
+    writeFileSync('resources.yaml', RESOURCES)
+    const use = async () => {
+      const { api, path } = await queueAt(SERVICE, 'jobs')
+      await api.ok('PATCH', path, { priorities: true, deduplication_window: 3600 })
+      const messages = ['low', 'normal', 'high'].map((priority) => ({
+        body: priority,
+        priority,
+        deduplication_id: priority,
+      }))
+      await api.ok('POST', `${path}/messages`, { messages })
+    }
+    await withBroker(checkout, 'data', 'SIGKILL', use, settings())
+  },
+  check() {
+    const use = async () => {
+      const { api, groupPath, settle } = await queueAt(SERVICE, 'jobs')
+      assert.equal(await sendOnce('high'), true, 'a de-duplication id counts at every level')
+      const bodies: string[] = []
+      for (let count = 0; count < 3; count++) {
+        const [received] = await api.ok('GET', `${groupPath}/messages?max_msgs=1&time_wait=10`)
+        bodies.push(received.message.body)
+        await settle(received, 'success')
+      }
+      assert.deepEqual(bodies, ['high', 'normal', 'low'])
+    }
+    return withBroker(CURRENT, 'data', 'SIGTERM', use, withService())
+  },
+}
+
 export const jobControls: Case<void> = {
   since: 7,
   async write({ checkout }) {
@@ -106,6 +139,10 @@ export const reminders: Case<string[]> = {
       const { api, path } = await queueAt(SERVICE, 'jobs')
       const states = ids.map(async (id) => (await api.ok('GET', `${path}/jobs/${id}`)).groups[0].state)
       assert.deepEqual(await Promise.all(states), ['cancelled', 'delayed', 'cancelled'])
+      const { next_at: dueMs } = (await api.ok('GET', `${path}/jobs/${ids[1]}`)).groups[0]
+      assert.equal(Math.round((dueMs - Date.now()) / (24 * HOUR_MS)), 30)
+      assert.equal((await api.ok('POST', `${path}/messages/cancel`, { ids: [ids[1]] })).messages[0].result, 'cancelled')
+      assert.equal((await api.ok('GET', path)).cancelled_messages, 3)
     }
     return withBroker(CURRENT, 'data', 'SIGTERM', use, settings())
   },
