@@ -85,6 +85,8 @@ export const RESTORE_FEATURE: Feature = { name: 'milena.unfinished.restore', min
  * a peer that lacks it responds with UNKNOWN_CALL.
  */
 const CAPABILITIES = {
+  /** The broker's directories no longer open with release 0.8 (assembly/upgrade.ts). */
+  upgradedDirectories: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
   jobResults: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
   signedProofs: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
   validationContexts: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
@@ -113,7 +115,7 @@ export function supports(broker: Registration, capability: Capability): boolean 
 
 /** The oldest release whose nodes may run beside this one. */
 export const OLDEST_PEER = '0.8'
-const OLDEST_PEER_LEVEL = 5
+export const OLDEST_PEER_LEVEL = 5
 
 /** Such a broker may stay registered, but never runs beside this one. False for Kafka. */
 export function isTooOld(broker: Registration): boolean {

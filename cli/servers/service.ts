@@ -235,9 +235,10 @@ export class Service {
     return (await this.run(`${this.#journal} | tail -n ${LOG_LINES}`)).trim()
   }
 
-  /** Whether the node has reported that it is ready since the unfinished restart. */
+  /** Whether the node has reported that it is ready, or upgraded, since the unfinished restart. */
   async hasServed(): Promise<boolean> {
-    return (await this.run(`${this.#journal} | grep -a -m 1 '^milena [^ ]* serves ' || true`)) !== ''
+    const lines = `-e '^milena [^ ]* serves ' -e 'this node is upgraded'`
+    return (await this.run(`${this.#journal} | grep -a -m 1 ${lines} || true`)) !== ''
   }
 
   /** Lets a node format those of its log directories that are empty. */

@@ -7,6 +7,9 @@
 //   directory.id=I2f7pqxpQJG3L1Nw3IboCQ
 //   version=1
 //   cluster.id=OExQfSewS4ukr3oz6vrcTg
+//
+// Once this release has formatted or served a directory, its version has a leading zero. Kafka reads the version as a
+// number, and still opens the directory. Release 0.8 compares the text, and refuses it before it opens any log.
 
 import type { Disk } from '../../host/disk.ts'
 import type { Host, Random } from '../../host/host.ts'
@@ -29,10 +32,22 @@ export const NOT_MIGRATED =
   'was written by a Kafka that keeps its metadata in ZooKeeper: ' +
   'migrate the cluster to KRaft with Kafka 3.9 first, or copy its topics to a new directory over the network'
 
+const versionLines = (version: string): string =>
+  `#Keep the leading zero. It stops Milena 0.8, which would lose data in this directory.\nversion=0${version}`
+
 /** Whether a broker with ZooKeeper has formatted the directory. It may have been migrated since. */
 export function isFromZooKeeper(disk: Disk, directory: string): boolean {
   const path = join(directory, META_PROPERTIES)
-  return parse(path, readTextFile(disk, path) ?? '')['version']?.trim() === '0'
+  return /^0?0$/.test(parse(path, readTextFile(disk, path) ?? '')['version']?.trim() ?? '')
+}
+
+/** Keeps release 0.8 from opening a formatted directory. Durable on return. Throws DiskError, StorageFault. */
+export function markUpgraded(disk: Disk, directory: string): void {
+  const path = join(directory, META_PROPERTIES)
+  const { version, ...others } = parse(path, readTextFile(disk, path) ?? '')
+  if (version?.trim().length !== 1) return
+  const lines = Object.entries(others).map(([name, value]) => `${name}=${escapeValue(value)}`)
+  replaceFile(disk, directory, META_PROPERTIES, [...lines, versionLines(version.trim()), ''].join('\n'))
 }
 
 /** null: the directory has not been formatted. */
@@ -46,7 +61,7 @@ export function readMetaProperties(disk: Disk, directory: string): StoredPropert
     if (value === undefined || value === '') throw new StorageFault(path, `has no ${name}`)
     return value
   }
-  const version = need('version')
+  const version = need('version').replace(/^0(?=[01]$)/, '')
   if (version !== '0' && version !== '1')
     throw new StorageFault(path, `is of version ${version}; only 0 and 1 are known`)
   // Every Kafka that can migrate has added the cluster's id.
@@ -104,7 +119,7 @@ export function writeMetaProperties(disk: Disk, directory: string, properties: M
     `#${new Date(now).toUTCString()}`,
     `node.id=${properties.nodeId}`,
     `directory.id=${properties.directoryId}`,
-    'version=1',
+    versionLines('1'),
     `cluster.id=${escapeValue(properties.clusterId)}`,
     '',
   ].join('\n')

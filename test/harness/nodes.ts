@@ -14,6 +14,7 @@ import type { SimulatedNode } from '../../host/simulated/node.ts'
 import { type Simulation, simulate } from '../../host/simulated/simulation.ts'
 import { seed } from '../host/implementations.ts'
 import { Client } from './broker.ts'
+import { registerAsOld } from './old-release.ts'
 
 export const KEY_PATH = '/keys'
 export const WITH_KEY = { 'milena.encryption.key.file': KEY_PATH }
@@ -86,6 +87,11 @@ export class Nodes {
   async stop(id: number): Promise<void> {
     const { host, hooks } = this.#running.get(id)!
     await this.simulation.complete(shutDown(host, hooks))
+  }
+
+  /** The running nodes pass for those of release 0.8, or of the one with this level, until their next start. */
+  registerAsOld(ids: readonly number[], level?: number): Promise<void> {
+    return registerAsOld(this.simulation, this.services(1).activeController()!, ids, level)
   }
 
   async connect(id: number, clientId = 'test', port = 9092): Promise<Client> {

@@ -1,12 +1,14 @@
 // Three voters of the latest release are replaced by the current code one after the other, as the manual says. Four
 // client libraries and two queues are under load throughout, and the service's data is checked at every step. The
 // nodes' files say nothing about replication, so the upgrade must also bring the safe defaults.
+// The new features are refused until the last node has served, and the release cannot come back after that.
 // With --jobs, two more queues use renewals, retry delays, keys and de-duplication ids, and the cluster has backups.
 //
 //   node --conditions=milena-source test/release/rolling.ts [--seed N] [--jobs]
 
 import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -34,6 +36,7 @@ import { eventually } from '../harness/until.ts'
 import { buildRelease, CURRENT, commandOf } from './builds.ts'
 import { JobLoad } from './job-load.ts'
 import { takePoint } from './mixed-backup.ts'
+import { assertRefused, assertReminders, assertWorking, createQueueOfFeatures, storeReminders } from './new-features.ts'
 import { SECRET, ServiceData, serviceDataProperties } from './service-data.ts'
 
 const { values } = parseArgs({ options: { seed: { type: 'string', default: '1' }, jobs: { type: 'boolean' } } })
@@ -85,6 +88,24 @@ async function upgrade(index: number, whileDown: () => Promise<void>): Promise<v
   down.clear()
 }
 
+async function assertNoStart(node: MilenaNode, reason: RegExp): Promise<void> {
+  await assert.rejects(node.start(), reason)
+  await node.kill()
+  node.unexpectedEnds.pop()
+}
+
+/** The REST API opens last, when the broker is registered and unfenced. */
+async function failUpgrade(index: number): Promise<void> {
+  down.add(addresses[index]!)
+  await nodes[index]!.kill('SIGTERM')
+  const port = firstPort + 6 + index
+  const squatter = createServer((socket) => socket.destroy()).listen(port, '127.0.0.1')
+  await assertNoStart(newNodes[index]!, new RegExp(`${port}`)).finally(() => squatter[Symbol.asyncDispose]())
+  await nodes[index]!.start()
+  await untilInSync(nodes)
+  down.clear()
+}
+
 /** The controller goes second, so that a controller of each version has brokers of the other. */
 async function upgradeOrder(): Promise<number[]> {
   const controller = nodes.indexOf(await activeController(nodes))
@@ -108,7 +129,15 @@ await report.check('the run reaches its end', async () => {
   for (const mode of values.jobs ? ['NORMAL', 'FIFO'] : []) jobs.push(await JobLoad.start(addresses[0]!, mode, cluster))
   const { topic: lasting } = await (await logIn(addresses[0]!)).createQueue({ name: 'lasting' })
   const untilProgress = async () => void (await Promise.all([load.untilWritesProgress(), queues.untilProgress()]))
-  for (const index of await upgradeOrder()) {
+  await createQueueOfFeatures(addresses[0]!)
+  for (const [turn, index] of (await upgradeOrder()).entries()) {
+    if (turn === 2)
+      await report.check('the last node goes back after a start that has failed', () => failUpgrade(index))
+    if (turn > 0) {
+      await report.check('every node refuses the new features', async () => {
+        for (const [at, address] of addresses.entries()) await assertRefused(address, nodes[at] === newNodes[at])
+      })
+    }
     await report.check(`node ${index + 1} is upgraded under load`, async () => {
       await upgrade(index, untilProgress)
       await Promise.all([load.untilAllProgress(), queues.untilProgress()])
@@ -117,6 +146,8 @@ await report.check('the run reaches its end', async () => {
       for (const at of [index, (index + 1) % 3]) await data.check(addresses[at]!, bootstrap[at]!)
     })
   }
+  await report.check('priorities, limits and results work', () => assertWorking(addresses[0]!))
+  const reminderIds = await storeReminders(addresses[0]!)
   if (values.jobs) await report.check('the cluster takes a complete restore point', () => takePoint(client))
   await report.check('the topics of the release need two replicas, and a new topic gets three', async () => {
     await eventually('each topic needs two replicas', async () => {
@@ -138,6 +169,16 @@ await report.check('the run reaches its end', async () => {
   await report.check('the replicas are equal', () => untilReplicasAreEqual(directories))
   await report.check("the service's data can be used further", () => data.resume(addresses[0]!, bootstrap.join()))
   await report.check('encrypted records are in no file', () => assert.deepEqual(filesWith(SECRET, [root]), []))
+  await report.check('the release serves neither one node nor all, and the reminders stay', async () => {
+    const refusal = /meta.properties.* is of version 01/
+    await nodes[0]!.kill('SIGTERM')
+    await assertNoStart(oldNodes[0]!, refusal)
+    await Promise.all(nodes.map((node) => node.kill('SIGTERM')))
+    await Promise.all(oldNodes.map((node) => assertNoStart(node, refusal)))
+    await Promise.all(nodes.map((node) => node.start()))
+    await untilInSync(nodes)
+    await assertReminders(addresses[0]!, reminderIds)
+  })
 })
 // A node that stops cleanly takes the brokers of its instance along.
 await Promise.all(nodes.map((node) => node.kill('SIGTERM')))

@@ -12,7 +12,7 @@ import { nodeOf } from '../../../protocol/broker-ids.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { isKafkaInternalTopic } from '../../../protocol/internal-topics.ts'
 import { reportedBits, reportedLostPeers } from '../../metadata/broker-health.ts'
-import { hasBucket, isMilena, isTooOld, OLDEST_PEER } from '../../metadata/features.ts'
+import { awaitsUpgrade, hasBucket, isMilena, isTooOld, OLDEST_PEER, predates } from '../../metadata/features.ts'
 import type { BrokerImage, EndPoint, MetadataImage, PartitionImage, TopicImage } from '../../metadata/image.ts'
 import { mirrorLinks } from '../../metadata/mirrored-topics.ts'
 import { type PartitionRef, partitionsLedBy, partitionsWhere } from '../../metadata/partition-search.ts'
@@ -50,6 +50,11 @@ export function registerBroker(state: ControllerState, request: RequestOf<'Broke
   if (request.clusterId !== state.clusterId) return refuse(ErrorCode.INCONSISTENT_CLUSTER_ID)
   if (isTooOld(request)) {
     state.host.logger.warn(`a broker is refused: it runs a release before ${OLDEST_PEER}; upgrade it`, { brokerId })
+    return refuse(ErrorCode.UNSUPPORTED_VERSION)
+  }
+  // Once no broker holds the new features back, the others may have data that release 0.8 would misread.
+  if (predates(request, 'upgradedDirectories') && !awaitsUpgrade(image.brokers, 'upgradedDirectories')) {
+    state.host.logger.warn(`a broker is refused: the cluster has left release ${OLDEST_PEER}; upgrade it`, { brokerId })
     return refuse(ErrorCode.UNSUPPORTED_VERSION)
   }
   const existing = image.brokers.get(brokerId)

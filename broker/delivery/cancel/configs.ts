@@ -12,13 +12,10 @@ function queueConfigs({ topics, configs }: MetadataImage, topic: string): Readon
 export const allowsCancelling = (image: MetadataImage, topic: string): boolean =>
   queueConfigs(image, topic).get('milena.cancel.enable') === 'true'
 
-/**
- * A leader of release 0.8 would take a page for a range that is all cancelled, and Kafka would not store its list. A
- * fenced broker may not have served yet, and is then given its earlier release back if its start fails.
- */
+/** A leader of release 0.8 would take a page for a range that is all cancelled, and Kafka would not store its list. */
 export const allowsPages = ({ configs, brokers }: MetadataImage, topic: string): boolean =>
   configs.of(RESOURCE.topic, topic).has(DELAY_TARGET_ID) &&
-  [...brokers.values()].every((broker) => !broker.fenced && supports(broker, 'longDelays'))
+  [...brokers.values()].every((broker) => supports(broker, 'longDelays'))
 
 /** A cancelled record never reaches the topic, so the inlet keeps its signed de-duplication id for this long. */
 export const signedIdRetentionMs = (image: MetadataImage, inlet: string): number =>

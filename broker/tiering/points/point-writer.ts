@@ -3,6 +3,7 @@
 
 import { earliestTime } from '../../../host/earliest-time.ts'
 import { StoreError } from '../../../host/object-store.ts'
+import { awaitsUpgrade } from '../../metadata/features.ts'
 import { inheritedMarker, pointsInUse, ROLLBACK } from '../../metadata/restore-progress.ts'
 import { messageOf, type TieringContext } from '../context.ts'
 import { QUEUE_ENTRIES } from '../restore/saved-queues.ts'
@@ -95,7 +96,7 @@ export class PointWriter {
   /** Resolves to false if the bucket has that state already. Rejects as `open`. */
   async write(marker: string, point: NewPoint, keepsAll: boolean): Promise<boolean> {
     const { snapshot, timeMs, isComplete } = point
-    const { host, store } = this.#context
+    const { host, metadata, store } = this.#context
     const budget = pointBudget(host)
     const tables = await budget.run(tablesOf(snapshot))
     const isEqual = this.#written !== null && (await budget.run(tables.equals(this.#written)))
@@ -110,7 +111,8 @@ export class PointWriter {
     if (isNeeded) {
       await budget.run(assertRestorable(snapshot))
       const earlier = keyVersion === this.#keyVersion ? this.#layers : null
-      this.#layers = earlier ?? new LayerWriter(host, store)
+      const isMixed = () => awaitsUpgrade(metadata.image.brokers, 'upgradedDirectories')
+      this.#layers = earlier ?? new LayerWriter(host, store, isMixed)
       this.#keyVersion = keyVersion
       this.#written = null
       this.#keys.push(keyOf(marker))

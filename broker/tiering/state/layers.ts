@@ -27,7 +27,8 @@ export const LAYERING = {
 }
 /** This bounds the points that one lost layer takes with it, and the time for which a layer keeps deleted entries. */
 const MAX_AGE_MS = 3_600_000
-const FORMAT = 3
+/** The two have the same layout. Release 0.8 refuses the later one, whose state it would misread. */
+const FORMATS = { of0_8: 3, current: 4 }
 const PARALLEL_LAYERS = 8
 const NEWLINE = 0x0a
 
@@ -55,9 +56,12 @@ const sizesOf = (list: LayerList | null): LayerSizes =>
 export class LayerWriter {
   readonly #host: Host
   readonly #store: ObjectStore
+  readonly #awaitsUpgrade: () => boolean
   #stack: Stack | null = null
 
-  constructor(host: Host, store: ObjectStore) {
+  /** `awaitsUpgrade`: a broker of release 0.8 may write the next point, and so must be able to read this one. */
+  constructor(host: Host, store: ObjectStore, awaitsUpgrade = () => false) {
+    this.#awaitsUpgrade = awaitsUpgrade
     this.#host = host
     this.#store = store
   }
@@ -80,7 +84,8 @@ export class LayerWriter {
       stack = { ...stack, tables, layers: [...layers, ...added], depth: depth + 1 }
     }
     this.#stack = stack
-    const list = { format: FORMAT, key: stack.key, layers: stack.layers }
+    const format = this.#awaitsUpgrade() ? FORMATS.of0_8 : FORMATS.current
+    const list = { format, key: stack.key, layers: stack.layers }
     return Buffer.concat([Buffer.from(`${JSON.stringify(list)}\n`), ...frames])
   }
 
@@ -119,7 +124,9 @@ function divided(frames: readonly Buffer[]): Buffer[][] {
 export async function readBody(host: Host, store: Pick<ObjectStore, 'get'>, body: Buffer) {
   const lineEnd = body.indexOf(NEWLINE)
   const list: LayerList & { format: number } = JSON.parse(body.subarray(0, lineEnd).toString())
-  if (list.format !== FORMAT) throw new StoreError('failed', 'the restore point has the format of a later release')
+  if (!Object.values(FORMATS).includes(list.format)) {
+    throw new StoreError('failed', 'the restore point has the format of a later release')
+  }
   const read = async ({ pack, size, crc }: LayerList['layers'][number]): Promise<Uint8Array> => {
     const bytes = await store.get(packKey(pack), 0, size)
     const frames = list.key === null ? bytes : decryptBytes(Buffer.from(list.key, 'base64'), bytes, pack)

@@ -2,7 +2,6 @@
 
 import t from 'tap'
 import { MILENA_FEATURE } from '../../../broker/metadata/features.ts'
-import { newRecord } from '../../../broker/metadata/records.ts'
 import { Nodes } from '../../harness/nodes.ts'
 
 const LEVEL_OF_0_7 = 4
@@ -10,16 +9,7 @@ const LEVEL_OF_0_7 = 4
 /** Three nodes that run, and whose registrations are those of release 0.7. */
 async function oldCluster(): Promise<Nodes> {
   const nodes = await Nodes.start(3, {})
-  const controller = nodes.services(1).activeController()
-  const { brokers, metadataVersion } = controller.image
-  const records = Array.from(brokers.values(), ({ id: brokerId, epoch: brokerEpoch, ...broker }) => {
-    const features = broker.features.map((one) =>
-      one.name === MILENA_FEATURE.name ? { ...one, maxSupportedVersion: LEVEL_OF_0_7 } : one,
-    )
-    return newRecord('RegisterBrokerRecord', metadataVersion, { ...broker, brokerId, brokerEpoch, features })
-  })
-  await nodes.simulation.complete(controller.appendRestored(records))
-  await nodes.simulation.run(1000)
+  await nodes.registerAsOld([1, 2, 3], LEVEL_OF_0_7)
   return nodes
 }
 

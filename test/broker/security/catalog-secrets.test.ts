@@ -5,7 +5,7 @@ import { ReadCatalog, WriteCatalog } from '../../../broker/coordinator/catalog/c
 import { ANY_REVISION, catalogKind, put } from '../../../broker/coordinator/catalog/entries.ts'
 import { produceToLeader } from '../../../broker/data/produce/produce-to-leader.ts'
 import { BrokerProofs } from '../../../broker/metadata/broker-proof.ts'
-import { FEATURES, MILENA_FEATURE } from '../../../broker/metadata/features.ts'
+import { FEATURES } from '../../../broker/metadata/features.ts'
 import { RESOURCE } from '../../../broker/metadata/image.ts'
 import { requestOf } from '../../../broker/network/peers/private-calls.ts'
 import { REPAIRING_REPLICA, readReplica } from '../../../broker/replication/repair/read-replica.ts'
@@ -129,9 +129,8 @@ t.test('a third node passes on calls and writes to a reserved topic with its own
 t.test('a broker of release 0.8 is believed, and only until it is upgraded', async (t) => {
   const nodes = await Nodes.start(2, {})
   const { simulation } = nodes
-  const { max } = MILENA_FEATURE
-  MILENA_FEATURE.max = 5
-  await nodes.start(3, {}).finally(() => (MILENA_FEATURE.max = max))
+  await nodes.start(3, {})
+  await nodes.registerAsOld([3])
   const { router, metadata } = nodes.services(1)
   const unsigned = (id: number) => `__milena_broker:${id}:${metadata.image.brokers.get(id)!.incarnationId}`
   t.equal(router.proofs.proofFor(3), unsigned(1))
@@ -148,9 +147,8 @@ t.test('a broker of release 0.8 is believed, and only until it is upgraded', asy
 
 t.test('nobody can fetch the catalog in the name of a broker of release 0.8 that is gone', async (t) => {
   const { nodes, simulation, image, leader, fetches } = await start()
-  const { max } = MILENA_FEATURE
-  MILENA_FEATURE.max = 5
-  await nodes.start(4, {}).finally(() => (MILENA_FEATURE.max = max))
+  await nodes.start(4, {})
+  await nodes.registerAsOld([4])
   t.ok(await fetches(leader, REPAIRING_REPLICA), 'while it runs')
   await nodes.stop(4)
   await simulation.run(1000)

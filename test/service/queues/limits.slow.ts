@@ -3,7 +3,6 @@
 
 import t from 'tap'
 import { SharePartition } from '../../../broker/delivery/share/share-partition.ts'
-import { MILENA_FEATURE } from '../../../broker/metadata/features.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { GroupLimits } from '../../../protocol/group-limits.ts'
@@ -445,9 +444,8 @@ await t.test('limits are refused with their reason', async (t) => {
   }
   t.strictSame((await cluster.ok('GET', `${queue}/groups`)).groups[0].limits, { rate: '10/s', key_rate: '5/h' })
   await cluster.ok('PUT', `${group}/limits`, {})
-  const { max } = MILENA_FEATURE
-  MILENA_FEATURE.max = 5
-  await cluster.startNode(2).finally(() => (MILENA_FEATURE.max = max))
+  await cluster.startNode(2)
+  await cluster.nodes.registerAsOld([2])
   t.match(await put({ rate: '1/s' }), /^400 .*need all nodes to be upgraded/)
   t.match(await refusalOf('POST', `${group}/pause-for`, { duration_ms: 1 }), /^400 .*needs all nodes to be upgraded/)
   await cluster.startNode(2)

@@ -3,7 +3,6 @@
 import t from 'tap'
 import { loadOperatorCalls } from '../../../broker/api/handlers/cluster/milena-call.ts'
 import { BROKER } from '../../../broker/api/local-client/local-client.ts'
-import { MILENA_FEATURE } from '../../../broker/metadata/features.ts'
 import { callBackups, restoreQueue } from '../../../client/admin/backups.ts'
 import { alterConfigs, topicResource } from '../../../client/admin/configs.ts'
 import { produceRecords } from '../../../client/records/producer.ts'
@@ -254,9 +253,8 @@ t.test('a request that is repeated after its due time stores each job once', asy
 t.test('a delay of more than seven days is refused while a node of release 0.8 is registered', async (t) => {
   const { cluster, jobs, timeIn, refusalOf, produce } = await start(1)
   const { queue, topic } = await cluster.createQueue({ partition_count: 1 })
-  const { max } = MILENA_FEATURE
-  MILENA_FEATURE.max = 5
-  await cluster.startNode(2).finally(() => (MILENA_FEATURE.max = max))
+  await cluster.startNode(2)
+  await cluster.nodes.registerAsOld([2])
   await cluster.nodes.stop(2)
   const long = [{ delay_ms: 7 * DAY_MS + 1 }, { delay_time: timeIn(8 * DAY_MS) }].map((one) => ({ body: 1, ...one }))
   for (const message of long) t.match(await refusalOf(queue, message), /^400 .*needs all nodes to be upgraded/)
@@ -271,10 +269,9 @@ t.test('a delay of more than seven days is refused while a node of release 0.8 i
   }
   await jobs.cancel(queue, ids[0]!)
   t.strictSame(await stored(), [[0, 0]], 'a cancellation is stored as release 0.8 reads it')
-  await cluster.startNode(2)
-  await cluster.nodes.stop(2)
+  await t.rejects(cluster.startNode(2, { 'milena.service.listeners': 'http://node2:9092' }), /9092/)
   await jobs.cancel(queue, ids[1]!)
-  t.strictSame(await stored(), [[0, 1]], 'also while an upgraded node is fenced')
+  t.strictSame(await stored(), [[0, 1]], 'also after an upgrade that has failed')
   await cluster.startNode(2)
   await jobs.wait(2000)
   await jobs.cancel(queue, ids[3]!)

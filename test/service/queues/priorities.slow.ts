@@ -4,7 +4,6 @@ import t from 'tap'
 import { loadOperatorCalls } from '../../../broker/api/handlers/cluster/milena-call.ts'
 import { BROKER } from '../../../broker/api/local-client/local-client.ts'
 import { put } from '../../../broker/coordinator/catalog/entries.ts'
-import { MILENA_FEATURE } from '../../../broker/metadata/features.ts'
 import { callBackups, restoreQueue } from '../../../client/admin/backups.ts'
 import { produceRecords } from '../../../client/records/producer.ts'
 import { QUEUES } from '../../../service/queues/definition.ts'
@@ -384,9 +383,8 @@ await t.test('priorities are refused with their reason', async (t) => {
     t.match(await send(ordered.queue, 'low'), reason)
     await jobs.send(ordered.queue, ...jobsOf('normal'))
   }
-  const { max } = MILENA_FEATURE
-  MILENA_FEATURE.max = 5
-  await cluster.startNode(2).finally(() => (MILENA_FEATURE.max = max))
+  await cluster.startNode(2)
+  await cluster.nodes.registerAsOld([2])
   t.match(await refusalOf('PATCH', queue, ON), /^400 .*need all nodes to be upgraded/)
   await cluster.startNode(2)
   await jobs.wait(2000)

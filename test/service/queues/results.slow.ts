@@ -8,7 +8,6 @@ import { replicationDefaults } from '../../../broker/config/local-cluster.ts'
 import { messageIdOf } from '../../../broker/delivery/jobs/message-id.ts'
 import { MAX_RESULT_SIZE } from '../../../broker/delivery/results/format.ts'
 import { resultsName } from '../../../broker/metadata/derived-topics.ts'
-import { MILENA_FEATURE } from '../../../broker/metadata/features.ts'
 import { callBackups, restoreQueue } from '../../../client/admin/backups.ts'
 import { alterConfigs, topicResource } from '../../../client/admin/configs.ts'
 import { readChunks } from '../../../client/records/reader.ts'
@@ -562,9 +561,8 @@ await t.test('results count in the quota, and a job ends even when they have no 
 await t.test('results, progress and waits are refused while a node of release 0.8 is registered', async (t) => {
   const { cluster, jobs, ack } = await start(1)
   const { queue, group } = await cluster.createQueue({})
-  const { max } = MILENA_FEATURE
-  MILENA_FEATURE.max = 5
-  await cluster.startNode(2).finally(() => (MILENA_FEATURE.max = max))
+  await cluster.startNode(2)
+  await cluster.nodes.registerAsOld([2])
   const [id] = await jobs.send(queue, { body: 1 }, { body: 2 })
   const [first, second] = await cluster.receive(group, 'lock_seconds=600')
   const success = { handler: first!.handler, status: 'success', result: 1 }

@@ -1,11 +1,12 @@
 // The replicas and the min.insync.replicas of topics for which nobody has set any.
 
 import t from 'tap'
-import { MILENA_FEATURE } from '../../../../broker/metadata/features.ts'
+import { Controller } from '../../../../broker/controller/controller.ts'
 import { RESOURCE } from '../../../../broker/metadata/image.ts'
 import { describeConfigs } from '../../../../client/admin/configs.ts'
 import { createTopic } from '../../../../client/admin/topics.ts'
 import { produceRecords } from '../../../../client/records/producer.ts'
+import { registerAsOld } from '../../../harness/old-release.ts'
 import { Balanced } from './balanced.ts'
 
 const MIN_ISR = 'min.insync.replicas'
@@ -134,15 +135,20 @@ await t.test('an existing topic gets the minimum of 2 only when its replicas are
 })
 
 await t.test("the cluster's minimum rises only once no broker of release 0.8 is left", async (t) => {
+  const { send } = Controller.prototype
+  let controller!: Controller
+  t.capture(Controller.prototype, 'send', function (...args) {
+    controller = this
+    return send.apply(this, args)
+  })
   const cluster = await Balanced.with(2, {})
-  const { max } = MILENA_FEATURE
-  MILENA_FEATURE.max = 5
-  await cluster.startAll([3]).finally(() => (MILENA_FEATURE.max = max))
+  await registerAsOld(cluster.simulation, controller, [2])
+  await cluster.startAll([3])
   const minimum = async () => (await configsOf(cluster, 'broker', '1'))[MIN_ISR].value
   await create(cluster, 'new')
   await cluster.simulation.run(2000)
   t.strictSame([await minimum(), await shapeOf(cluster, 'new')], ['1', '3/2'])
-  await stop(cluster, 3)
-  await cluster.startAll([3])
+  await stop(cluster, 2)
+  await cluster.startAll([2])
   await cluster.reaches(minimum, '2')
 })
