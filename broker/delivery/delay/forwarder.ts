@@ -82,6 +82,8 @@ export class Forwarder implements PartitionWatcher {
   selector: Selector
   /** The last attempt at something has failed. */
   isRetrying = false
+  /** Until then, `hasMoved` is false for the records of an earlier forwarder too. */
+  hasResumed = false
   readonly #parts: DelayParts
   readonly #key: string
   readonly #warnings: LogRateLimiter
@@ -208,6 +210,7 @@ export class Forwarder implements PartitionWatcher {
     if (intent !== null) await this.#append(intent, MAX_BATCH_SIZE, null)
     this.#checkRunning()
     this.#keys.onMoved(cursor)
+    this.hasResumed = true
     await this.selector.open(cursor, () => this.#isStopped)
   }
 

@@ -98,6 +98,10 @@ export class Jobs {
     if (!partition.isLeader || partition.leaderEpoch !== cancelled.leaderEpoch)
       return findFailure(NOT_LEADER_OR_FOLLOWER)
     const forwarder = isInlet ? delay.forwarders?.inletForwarder(asked.topicId, asked.index) : undefined
+    // Only the forwarder's cursor tells a waiting record from one that was purged, or whose cancellation is forgotten.
+    const knowsCursor = forwarder?.hasResumed && forwarder.leaderEpoch === cancelled.leaderEpoch
+    if (isInlet && !knowsCursor && found.some(({ offset }) => !cancelled.has(offset)))
+      return findFailure(REQUEST_TIMED_OUT)
     const records = found.slice(-MAX_FOUND).map(({ offset, due }) => ({
       offset,
       isCancelled: cancelled.has(offset),

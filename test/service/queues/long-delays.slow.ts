@@ -3,6 +3,8 @@
 import t from 'tap'
 import { loadOperatorCalls } from '../../../broker/api/handlers/cluster/milena-call.ts'
 import { BROKER } from '../../../broker/api/local-client/local-client.ts'
+import { ClaimMove } from '../../../broker/coordinator/moves/calls.ts'
+import { PrivateCalls } from '../../../broker/network/peers/private-calls.ts'
 import { callBackups, restoreQueue } from '../../../client/admin/backups.ts'
 import { alterConfigs, topicResource } from '../../../client/admin/configs.ts'
 import { produceRecords } from '../../../client/records/producer.ts'
@@ -205,6 +207,58 @@ t.test('a cancellation that is being forgotten lets no job run, whenever a node 
   const { shares, replicas } = nodes.services(leaderId())
   t.strictSame(shares.cancelledIn(replicas.partition(`${topic}.delayed`, 0)!).offsets, [1], 'only the late one is left')
   t.equal((await cluster.ok('GET', queue)).cancelled_messages, 161 - kept.length)
+})
+
+t.test('a job whose cancellation is forgotten does not show as delayed after a change of leader', async (t) => {
+  const { cluster, jobs } = await start(3)
+  const { nodes } = cluster
+  const { queue, topic } = await cluster.createQueue({ partition_count: 1, deduplication_window: 1 })
+  const leaderId = nodes.services(1).metadata.image.topics.byName(`${topic}.delayed`).partitions[0].leader
+  const [, id] = await jobs.send(queue, { body: 'holds the start', delay_ms: DAY_MS }, { body: 1, delay_ms: 3000 })
+  t.strictSame(await jobs.cancel(queue, id!), ['cancelled'])
+  await jobs.wait(20_000)
+  t.equal((await cluster.call('GET', jobPath(queue, id!))).status, 404)
+  // The next leader is slow to learn which records its predecessor has passed.
+  const { toLeader } = PrivateCalls.prototype
+  const untilMs = nodes.node(1).host.clock.now() + 10_000
+  t.capture(PrivateCalls.prototype, 'toLeader', function (...args) {
+    const isHeld = args[2] === ClaimMove && nodes.node(1).host.clock.now() < untilMs
+    return isHeld ? Promise.resolve(null) : toLeader.apply(this, args)
+  })
+  await nodes.stop(leaderId)
+  await cluster.startNode(leaderId)
+  t.equal((await cluster.call('GET', jobPath(queue, id!))).status, 404)
+})
+
+t.test('a queue with more cancellations than one write takes is restored with all of them', async (t) => {
+  const { cluster, jobs, kafka } = await start(3, { ...BUCKET, 'milena.backup.enable': 'true' })
+  const { nodes } = cluster
+  const created = await cluster.createQueue({ name: 'mail', partition_count: 1 })
+  await jobs.cancel(created.queue, ...(await jobs.send(created.queue, { body: 0 })))
+  const leaderOf = (topic: string) => {
+    const { shares, replicas } = nodes.services(
+      nodes.services(1).metadata.image.topics.byName(topic).partitions[0].leader,
+    )
+    const partition = replicas.partition(topic, 0)!
+    return { partition, cancelled: shares.cancelledIn(partition) }
+  }
+  const { partition, cancelled } = leaderOf(created.topic)
+  const records = Array.from({ length: 1000 }, () => ({ key: null, value: Buffer.from('1') }))
+  for (let count = 0; count < 42; count++) partition.appendAsLeader(buildBatch({ timestamp: 1, records }), 'client')
+  await jobs.wait(2000)
+  const offsets = Array.from({ length: 21_000 }, (_, at) => 2 * at)
+  cancelled.add(offsets.slice(1))
+  await cluster.complete(cancelled.whenSaved!)
+  await cluster.complete(callBackups(kafka(), 'take'))
+  await cluster.ok('DELETE', created.queue)
+  await jobs.wait(3000)
+  const choice = { queue: 'mail', project: null, name: null, point: null, acceptsGaps: false, validateOnly: false }
+  const queue = `/queues/${(await cluster.complete(restoreQueue(kafka(), choice))).id}`
+  await jobs.wait(20_000)
+  const { kafka_topic: topic, cancelled_messages: count } = await cluster.ok('GET', queue)
+  const restored = leaderOf(topic).cancelled
+  await cluster.complete(restored.load())
+  t.strictSame([count, restored.offsets.join()], [offsets.length, offsets.join()])
 })
 
 t.test('a bad delay is refused with its reason, and its request stores nothing', async (t) => {
