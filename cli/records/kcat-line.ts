@@ -8,7 +8,7 @@
 
 import { isUtf8 } from 'node:buffer'
 import { invalidArgument } from '../../client/errors.ts'
-import { isJson } from '../../client/records/json-parse.ts'
+import { isJson } from '../../client/records/json-scan.ts'
 import { JsonSource } from '../../client/records/json-source.ts'
 import { headerOf, type OutgoingRecord, type RecordHeader } from '../../client/records/record.ts'
 

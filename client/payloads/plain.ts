@@ -1,7 +1,7 @@
 // The formats that need no schema.
 
 import { invalidArgument } from '../errors.ts'
-import { isJson } from '../records/json-parse.ts'
+import { isJson } from '../records/json-scan.ts'
 import { textOf } from '../records/record.ts'
 import { bufferOf } from '../records/text-writer.ts'
 import type { PlainFormat } from './formats.ts'

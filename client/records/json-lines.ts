@@ -15,8 +15,8 @@ import { isObject } from '../../protocol/json.ts'
 import { forEachHeader } from '../../protocol/records/headers.ts'
 import { invalidArgument } from '../errors.ts'
 import type { Decoded, DecodedRecord } from '../payloads/decoder.ts'
-import { BadJson, type JsonLimits, parseJson, type Shape } from './json-parse.ts'
-import { JsonSource } from './json-source.ts'
+import { BadJson, type JsonLimits, type ParsedJson, parseJson, type Shape } from './json-parse.ts'
+import type { JsonSource } from './json-source.ts'
 import { headerOf, type OutgoingRecord, type RecordHeader } from './record.ts'
 import { hasControlCharacters, type TextSink, TextWriter, writeJsonString } from './text-writer.ts'
 
@@ -122,12 +122,13 @@ export function parseRecord(line: string, { maxDepth, maxHeaders }: LineLimits =
   const shape: Shape = { properties: { ...MEMBER_SHAPES, headers: { items: HEADER_SHAPE, maxItems: maxHeaders } } }
   // A header is an object and its members. One header more than the limit is built, and the record's own members.
   const limits: JsonLimits = { maxDepth, maxValues: (maxHeaders + 10) * (1 + PAIR_MEMBERS.length) }
-  let parsed: unknown
+  let json: ParsedJson
   try {
-    parsed = parseJson(line, shape, limits)
+    json = parseJson(line, shape, limits)
   } catch (error) {
     throw error instanceof BadJson ? invalidArgument(error.message) : error
   }
+  const { value: parsed } = json
   if (!isObject(parsed)) throw invalidArgument('a record is a JSON object on one line, such as {"value":"hello"}')
   if (!('value' in parsed)) throw invalidArgument('a record needs the member "value"')
   refuseUnknown(parsed, [...RECORD_MEMBERS, ...PAIR_MEMBERS], 'a record')
@@ -138,7 +139,7 @@ export function parseRecord(line: string, { maxDepth, maxHeaders }: LineLimits =
       `"milena" ${isLater ? 'names a later version of the record form than' : 'must be the number'} 1`,
     )
   }
-  const source = () => new JsonSource(line)
+  const source = () => json.source
   return {
     key: bytesOf(parsed, 'key', source),
     value: bytesOf(parsed, 'value', source),

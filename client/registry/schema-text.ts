@@ -1,6 +1,6 @@
 // Lays a schema out for people, and finds the lines in which two schemas differ.
 
-import { isJson } from '../records/json-parse.ts'
+import { isJson } from '../records/json-scan.ts'
 import type { SchemaDraft } from './subjects.ts'
 
 const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[^\s"[\]{},:]+|\S/g

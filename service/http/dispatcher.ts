@@ -272,8 +272,8 @@ function validCall(
   const caller = confirm()
   if (route.params !== undefined) checkParams(route.params, params)
   const query = route.query && parseQuery(route.query, request.query)
-  const body = decode ? { text: '', value: decode(request, rawBody) } : route.body && parseBody(route.body, rawBody)
-  const source = new JsonSource(body?.text ?? '')
+  const body = decode ? { source: null, value: decode(request, rawBody) } : route.body && parseBody(route.body, rawBody)
+  const source = body?.source ?? new JsonSource('')
   return { caller, guest, params, query, body: body?.value, source, rawBody, request, confirm }
 }
 

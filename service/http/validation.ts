@@ -2,7 +2,7 @@
 
 import type { TObject, TSchema } from 'typebox'
 import { Compile, type Validator } from 'typebox/schema'
-import { BadJson, type JsonLimits, parseJson } from '../../client/records/json-parse.ts'
+import { BadJson, type JsonLimits, type ParsedJson, parseJson } from '../../client/records/json-parse.ts'
 import { ApiFailure, DMS_ERROR } from './failure.ts'
 import { ERROR_CODES, PATTERN_RULE } from './route.ts'
 
@@ -30,24 +30,25 @@ const validators = new WeakMap<TSchema, Validator>()
 const notJson = (reason: string) => new ApiFailure(400, DMS_ERROR.bodyNotJson, `The request body ${reason}.`)
 
 /** What the schema does not describe may be missing from `value`; see `parseJson`. Throws ApiFailure. */
-export function parseBody(schema: TSchema, bytes: Uint8Array): { text: string; value: unknown } {
+export function parseBody(schema: TSchema, bytes: Uint8Array): ParsedJson {
   let text: string
   try {
     text = bytes.length === 0 ? '{}' : utf8.decode(bytes)
   } catch {
     throw notJson('is not valid UTF-8')
   }
-  let value: unknown
+  let parsed: ParsedJson
   try {
-    value = parseJson(text, schema, BODY_LIMITS)
+    parsed = parseJson(text, schema, BODY_LIMITS)
   } catch (error) {
     throw error instanceof BadJson ? notJson(`is ${error.message}`) : error
   }
+  const { value } = parsed
   if (!validatorOf(schema).Check(value)) {
     removeOptionalNulls(schema, value)
     validate(schema, value, 'body', DMS_ERROR.invalidField)
   }
-  return { text, value }
+  return parsed
 }
 
 /** Names that the schema does not have are ignored. Throws ApiFailure. */

@@ -2,7 +2,7 @@
 // or a value that was decoded is compared in its decoded form.
 
 import { type DecodedRecord, readableOf } from '../../client/payloads/decoder.ts'
-import { isJson } from '../../client/records/json-parse.ts'
+import { isJson } from '../../client/records/json-scan.ts'
 import { JsonSource } from '../../client/records/json-source.ts'
 import { bufferOf } from '../../client/records/text-writer.ts'
 import type { LogRecord } from '../../protocol/records/log-record.ts'

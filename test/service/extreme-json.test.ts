@@ -3,7 +3,9 @@
 import t from 'tap'
 import { Type } from 'typebox'
 import { parseRecord } from '../../client/records/json-lines.ts'
-import { isJson, parseJson } from '../../client/records/json-parse.ts'
+import { parseJson } from '../../client/records/json-parse.ts'
+import { isJson } from '../../client/records/json-scan.ts'
+import type { JsonSource } from '../../client/records/json-source.ts'
 import { beginningOf } from '../../client/records/text-writer.ts'
 import { SeededRandom } from '../../host/simulated/random.ts'
 import { jsonResponse } from '../../service/http/json-response.ts'
@@ -24,7 +26,14 @@ function isAccepted(text: string): boolean {
 
 t.test(`the check accepts what JSON.parse accepts (SEED=${seed})`, async (t) => {
   const random = new SeededRandom(seed)
-  const valid = ['{"a":[1,-0.5e+3,true,null,{}],"b\\n\\u00e9":{"c":[ ]}}', ' [ "x" , [[false]] , 0 ] ', '"é"', '10']
+  const valid = [
+    '{"a":[1,-0.5e+3,true,null,{}],"b\\n\\u00e9":{"c":[ ]}}',
+    ' [ "x" , [[false]] , 0 ] ',
+    '"é"',
+    '10',
+    '-0',
+  ]
+  valid.push(`"${'long '.repeat(8)}\\t${'text '.repeat(8)}"`)
   const pieces = [...'{}[]",:\\ \t\n\r01-+.eEu/x\0\u00a0\ufeff', '', '', 'true', '""']
   const differences: string[] = []
   let acceptedCount = 0
@@ -49,9 +58,29 @@ t.test('of many values, those are built that the schema describes', async (t) =>
   })
   const text = `{"list":${many('{"n":1}')},"free":${many('{}')},"map":{"__proto__":[1],"a":null},"other":${many('[]')}}`
   t.equal(
-    JSON.stringify(parseJson(text, schema, { maxDepth: 4, maxValues: 20 })),
+    JSON.stringify(parseJson(text, schema, { maxDepth: 4, maxValues: 20 }).value),
     '{"list":[{"n":1},{"n":1},{"n":1}],"free":[],"map":{"__proto__":[1],"a":null},"other":[]}',
   )
+})
+
+t.test(`the source of a parsed text has each value as it was written (SEED=${seed})`, async (t) => {
+  const random = new SeededRandom(seed)
+  const generate = (depth: number): unknown => {
+    if (depth === 0 || random.below(5) === 0) return random.pick([1.5, null, '', '],"}\\', 'é😀'.repeat(50)])
+    const parts = Array.from({ length: random.below(5) }, () => generate(depth - 1))
+    return random.below(2) === 0 ? parts : Object.fromEntries(parts.map((part, at) => [`{${at}`, part]))
+  }
+  const rebuild = (source: JsonSource): unknown => {
+    if (source.isArray) return source.items().map(rebuild)
+    if (!source.isObject) return JSON.parse(source.text)
+    return Object.fromEntries(Array.from(source.eachMember(), ([name, member]) => [name, rebuild(member)]))
+  }
+  const differences = Array.from({ length: 300 }, () => generate(6)).filter((value) => {
+    const text = `${' '.repeat(random.below(3))}${JSON.stringify(value, null, random.below(3))}\n`
+    const { source } = parseJson(text, {}, { maxDepth: 6, maxValues: 10 })
+    return JSON.stringify(rebuild(source)) !== JSON.stringify(value)
+  })
+  t.strictSame(differences, [])
 })
 
 t.test('a large body is refused with the same clarity as a small one', async (t) => {

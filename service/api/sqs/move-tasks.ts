@@ -1,6 +1,6 @@
 // Starts, lists and cancels the tasks that move messages out of a dead-letter queue.
 
-import { isJson } from '../../../client/records/json-parse.ts'
+import { isJson } from '../../../client/records/json-scan.ts'
 import { deadLetterSources } from '../../queues/dead-letter-queues.ts'
 import type { Queue } from '../../queues/definition.ts'
 import { QueueError } from '../../queues/errors.ts'

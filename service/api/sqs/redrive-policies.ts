@@ -1,7 +1,7 @@
 // The two attributes that are JSON documents: RedrivePolicy names a queue's dead-letter queue, and RedriveAllowPolicy
 // the queues that may name this one.
 
-import { isJson } from '../../../client/records/json-parse.ts'
+import { isJson } from '../../../client/records/json-scan.ts'
 import { ATTEMPTS } from '../../../protocol/queue-settings.ts'
 import type { Queue } from '../../queues/definition.ts'
 import type { QueueChange } from '../../queues/manage-queues.ts'

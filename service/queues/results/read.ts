@@ -2,7 +2,7 @@
 
 import { type JobResult, resultIdOf } from '../../../broker/api/service-port.ts'
 import { resultsName } from '../../../broker/metadata/derived-topics.ts'
-import { isJson } from '../../../client/records/json-parse.ts'
+import { isJson } from '../../../client/records/json-scan.ts'
 import type { ConsumedRecord } from '../../../client/records/record.ts'
 import type { QueueGroup } from '../access.ts'
 import { topicImage } from '../context.ts'

@@ -2,7 +2,7 @@
 
 import { isUtf8 } from 'node:buffer'
 import { messageIdOf } from '../../../../broker/api/service-port.ts'
-import { isJson } from '../../../../client/records/json-parse.ts'
+import { isJson } from '../../../../client/records/json-scan.ts'
 import type { ConsumedRecord } from '../../../../client/records/record.ts'
 import { beginningOf, bufferOf } from '../../../../client/records/text-writer.ts'
 import { contentSizeOf, headerCountOf } from '../../../../protocol/records/headers.ts'
