@@ -3,8 +3,8 @@
 
 /** The time of a smaller request says nothing about the link. */
 const MIN_BATCH_SIZE = 2 * 1024
-/** Half of the service's limit for a send. */
-const MAX_BATCH_SIZE = 256 * 1024
+/** The service's limit for a send. It counts less than the whole JSON of a message. */
+const MAX_BATCH_SIZE = 512 * 1024
 /** In bytes per millisecond: 100 kbit/s. */
 const FIRST_RATE = 12.5
 

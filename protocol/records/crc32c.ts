@@ -9,6 +9,9 @@ export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length): number
   return zlibCrc32c(start === 0 && end === bytes.length ? bytes : bytes.subarray(start, end))
 }
 
+/** Of the text in UTF-8. */
+export const crc32cOfText = (text: string): number => zlibCrc32c(text)
+
 export function crc32(bytes: Uint8Array, start = 0, end = bytes.length): number {
   return zlib.crc32(bytes.subarray(start, end))
 }

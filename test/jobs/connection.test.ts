@@ -62,7 +62,7 @@ t.test('requests follow the speed of the link, and one that cannot be split gets
   link.onResponse(30_000, 10_000, 5000)
   t.strictSame([link.batchSize(5000), link.allowedMs(30_000, 5000)], [7500, 20_000])
   link.onResponse(7500, 5, 5000)
-  t.strictSame([link.batchSize(5000), link.allowedMs(400_000, 5000)], [256 * 1024, 5000])
+  t.strictSame([link.batchSize(5000), link.allowedMs(400_000, 5000)], [512 * 1024, 5000])
 })
 
 t.test('addresses are read as people write them, and no error shows a password', async (t) => {

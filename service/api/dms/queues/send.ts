@@ -2,7 +2,7 @@
 
 import { type Static, Type } from 'typebox'
 import type { JsonSource } from '../../../../client/records/json-source.ts'
-import { crc32c } from '../../../../protocol/records/crc32c.ts'
+import { crc32cOfText } from '../../../../protocol/records/crc32c.ts'
 import { MAX_DELAY_MS } from '../../../../protocol/records/queue-headers.ts'
 import { invalid } from '../../../errors.ts'
 import { ApiFailure, commonErrors, DMS_ERROR } from '../../../http/failure.ts'
@@ -112,7 +112,7 @@ export const sendRoute = (context: QueueContext): Route =>
         // The checksum keeps a message from being dropped as the repeat of another, if a request id is used again.
         const requestAt = (place: number) =>
           body.request_id
-            ? { id: body.request_id, place, checksum: crc32c(Buffer.from(sources[place]!.text)), ageMs }
+            ? { id: body.request_id, place, checksum: crc32cOfText(sources[place]!.text), ageMs }
             : undefined
         return body.messages.map((message, at) => toOutgoing(message, sources[at]!, ids[at]!, requestAt(at)))
       })
