@@ -57,8 +57,9 @@ export async function assertRefused(address: string, isUpgraded: boolean): Promi
   const wait = await api.call('GET', `${groupPath}/jobs/${id}/wait`)
   assert.equal(wait.status, isUpgraded ? 400 : 404)
   if (isUpgraded) {
-    const ack = await api.ok('POST', `${groupPath}/ack`, { message: [{ handler, status: 'success', result: 1 }] })
-    assert.deepEqual(ack.results, ['no_results'])
+    const ack = await api.call('POST', `${groupPath}/ack`, { message: [{ handler, status: 'success', result: 1 }] })
+    assert.equal(ack.status, 400)
+    assert.match(ack.body.message, REFUSAL)
   }
   assert.equal((await queue.settle({ handler }, 'success')).success, 1)
   assert.equal((await api.ok('GET', path)).delayed_messages, 0)
