@@ -108,8 +108,6 @@ export interface StorageEnvironment {
   heldOffset: (log: LogPlace) => number
   /** A queue's groups have not ended the records from this offset on, so retention has to wait for them. */
   openOffset: (log: LogPlace) => number
-  /** False while the node may still go back to release 0.8, which cannot replay this release's journal. */
-  usesJournal: boolean
   /** null where there are neither views nor inlets. */
   moves: LogMoves | null
   /** The directories of logs that are open, or that could not be closed cleanly. */
@@ -147,7 +145,6 @@ export function createStorageEnvironment(
     appliesRetention: () => true,
     heldOffset: () => Number.POSITIVE_INFINITY,
     openOffset: () => Number.POSITIVE_INFINITY,
-    usesJournal: true,
     moves: null,
     unclosed: new Set(),
   }

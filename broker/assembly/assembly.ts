@@ -76,7 +76,7 @@ import {
   startTiering,
   writesRestore,
 } from './tiering.ts'
-import { beginUpgrade, markDirectories } from './upgrade.ts'
+import { markDirectories } from './upgrade.ts'
 import type { VoterRole } from './voter.ts'
 
 /** What `Broker` exposes about a started broker. */
@@ -181,10 +181,9 @@ async function startParts(
   await refuseOldBrokers(node, control, replication.router)
   refuseIgnoredRestore(node, control)
   if (node.config.role.isControllerOnly) {
+    markDirectories(node, storage, control)
     await expireSetAside(node, storage, control)
-    const served = await serveAsController(node, storage, ports, control, http)
-    markDirectories(storage)
-    return { ...served, httpListeners }
+    return { ...(await serveAsController(node, storage, ports, control, http)), httpListeners }
   }
   refuseDuringRestore(node, control)
   const isRestoring = writesRestore(node, control)
@@ -196,7 +195,7 @@ async function startParts(
     return null
   }
   const awaitVotes = holdWhileAlone(node, control, replication.calls)
-  const endUpgrade = beginUpgrade(node, storage, control)
+  markDirectories(node, storage, control)
   await register(storage, control, replication)
   if (controller !== null && !(await ownership.standAlone(node, control, controller))) return null
   if (restoresState(node, control)) {
@@ -249,8 +248,6 @@ async function startParts(
   )
   const registryUrls = await openRegistry(node, services, registry, serviceLogins)
   await cores?.start()
-  // The resource file may ask for features of this release.
-  await endUpgrade()
   await applyResources?.({ services, localClient, service, isSingleNode: isSingleNode(node, control), signal })
   http.cores = cores?.reports ?? null
   startReporting(node, http, {

@@ -22,10 +22,8 @@ import {
   MASTER_KEY_FEATURE,
   MILENA_FEATURE,
   MIRROR_FEATURE,
-  OLDEST_PEER_LEVEL,
   REGISTRY_FEATURE,
   RESTORE_FEATURE,
-  supports,
   TIERING_FEATURE,
 } from './features.ts'
 import type { EndPoint, MetadataImage } from './image.ts'
@@ -86,8 +84,6 @@ export class BrokerLifecycle {
   health: ReportedHealth = { faultBits: 0, lostPeerIds: [], wantsFence: false }
   /** When the controller has last accepted a heartbeat, in epoch milliseconds. */
   heartbeatAtMs = 0
-  /** Set before `register` by a node that may still go back to release 0.8. It then lists the level of that release. */
-  isUpgrading = false
   /** Why a heartbeat has last failed or been late, and when on the monotonic clock. */
   lastLapse: { readonly reason: string; readonly atMs: number } | null = null
   readonly proofs: BrokerProofs
@@ -140,16 +136,6 @@ export class BrokerLifecycle {
       await sleep(host.timers, RETRY_MS)
     }
     await this.#until(({ brokers }) => brokers.get(nodeId)?.fenced === false)
-  }
-
-  /** Amends the registration with the level of this release. @throws {RegistrationError}, {NotCommitted} */
-  async endUpgrade(): Promise<void> {
-    this.isUpgrading = false
-    await this.#register()
-    await this.#until(({ brokers }) => {
-      const own = brokers.get(this.#options.nodeId)
-      return own !== undefined && supports(own, 'upgradedDirectories')
-    })
   }
 
   /** The controlled shutdown: hands leadership to other replicas. Takes some seconds at most. Idempotent. */
@@ -251,12 +237,13 @@ export class BrokerLifecycle {
       ...(readsGroups ? [GROUP_ACLS_FEATURE] : []),
       ...(servesRegistry ? [REGISTRY_FEATURE] : []),
     ]
-    const release = this.isUpgrading ? { ...MILENA_FEATURE, max: OLDEST_PEER_LEVEL } : MILENA_FEATURE
-    const features = [...FEATURES, release, MIRROR_FEATURE, RESTORE_FEATURE, ...optional].map(({ name, min, max }) => ({
-      name,
-      minSupportedVersion: min,
-      maxSupportedVersion: max,
-    }))
+    const features = [...FEATURES, MILENA_FEATURE, MIRROR_FEATURE, RESTORE_FEATURE, ...optional].map(
+      ({ name, min, max }) => ({
+        name,
+        minSupportedVersion: min,
+        maxSupportedVersion: max,
+      }),
+    )
     return {
       brokerId: nodeId,
       clusterId,

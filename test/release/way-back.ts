@@ -5,6 +5,7 @@
 
 import assert from 'node:assert/strict'
 import { globSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { crc32 } from 'node:zlib'
@@ -58,9 +59,10 @@ await runAndExit('way-back', async ({ root, step }) => {
   let ids: string[] = []
   let pointId = ''
 
-  await step('the release serves again after an upgrade that has failed at its last port', async () => {
+  await step('the release serves again after an upgrade that has found its port in use', async () => {
     await during(start(released, data), () => createQueueOfFeatures(service))
-    await assert.rejects(start(CURRENT, data, `milena.service.listeners=http://${address}`), new RegExp(`${port}`))
+    const occupant = createServer().listen(port, '127.0.0.1')
+    await assert.rejects(start(CURRENT, data), new RegExp(`${port}`)).finally(() => occupant[Symbol.asyncDispose]())
     pointId = await during(start(released, data), async (client) => {
       await assertRefused(service, false)
       return await takePoint(client)

@@ -167,10 +167,6 @@ export class ControlPlane {
     if (this.isAlone) await this.#wait('the controller to unfence this broker', this.lifecycle.unfence())
   }
 
-  endUpgrade(): Promise<void> {
-    return this.#wait('the registration', this.lifecycle.endUpgrade())
-  }
-
   /**
    * Lets a node that is the controller for good keep a copy of its log, once no broker has reported that log as stale.
    */

@@ -190,7 +190,7 @@ export class Journal implements PreallocationOwner {
   admits(syncCount: number): boolean {
     if (this.#state === 'open') return this.#writer.canWrite
     if (this.#state === 'preparing') return true
-    if (this.#state !== 'idle' || !this.#environment.usesJournal) return false
+    if (this.#state !== 'idle') return false
     this.#missedCount += syncCount
     if (this.#missedCount > this.#prepareAfter) {
       this.#state = 'preparing'

@@ -29,16 +29,18 @@ for (const [what, id] of [
   ['a single node', 1],
   ['the last broker of a cluster', 2],
 ] as const) {
-  t.test(`${what} is marked, and allows the new features, only once its start has succeeded`, async (t) => {
+  t.test(`${what} is marked, and allows the new features, when it registers`, async (t) => {
     const nodes = await withOldNode(id)
-    // The REST API opens after the broker is unfenced, and finds its port in use.
-    await t.rejects(nodes.start(id, { 'milena.service.listeners': `http://node${id}:9092` }), /9092/)
+    await t.rejects(nodes.start(id, { 'num.partitions': 'many' }), /num.partitions/)
     t.equal(versionOf(nodes, id), '1')
     if (id > 1) t.ok(isAwaited(nodes))
+    // The REST API opens after the broker is unfenced, and finds its port in use.
+    await t.rejects(nodes.start(id, { 'milena.service.listeners': `http://node${id}:9092` }), /9092/)
+    t.equal(versionOf(nodes, id), '01')
+    t.match(nodes.log(id), /this node is upgraded, and cannot go back to 0.8/)
     await nodes.start(id, {})
     t.strictSame([versionOf(nodes, id), isAwaited(nodes)], ['01', false])
     t.equal(nodes.services(1).metadata.image.brokers.get(id)!.fenced, false)
-    t.match(nodes.log(id), /this node is upgraded, and cannot go back to 0.8/)
   })
 }
 
