@@ -1,6 +1,6 @@
 // Lays a schema out for people, and finds the lines in which two schemas differ.
 
-import { isJson } from '../records/json-scan.ts'
+import { tryJson } from '../../protocol/json.ts'
 import type { SchemaDraft } from './subjects.ts'
 
 const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[^\s"[\]{},:]+|\S/g
@@ -13,7 +13,7 @@ const CONTEXT_LINES = 3
 
 /** Changes only white space. In JSON, a short value without an object inside, such as most fields, takes one line. */
 export function layOut({ schemaType, schema }: Pick<SchemaDraft, 'schemaType' | 'schema'>): string {
-  if (schemaType === 'PROTOBUF' || !isJson(schema, MAX_DEPTH)) return schema.replaceAll('\r\n', '\n').trimEnd()
+  if (schemaType === 'PROTOBUF' || tryJson(schema) === undefined) return schema.replaceAll('\r\n', '\n').trimEnd()
   const open = [{ items: [''], hasObject: false }]
   for (const [token] of schema.matchAll(JSON_TOKEN)) {
     let text = token === ':' ? ': ' : token
