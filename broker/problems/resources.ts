@@ -62,6 +62,8 @@ export const namedBrokers: Resources = ({ part, detail }) => {
 
 /** For a problem whose subject is a voter. */
 export const votersMachine: Resources = ({ subject }) => on('machine', [Number(subject.id)])
+/** A voter that cannot reach the voters' leader serves no node, also not those that reach it. */
+export const votersNetwork: Resources = ({ subject }) => on('network', [Number(subject.id)])
 export const votersDisks: Resources = ({ subject }) =>
   ['disks', 'disk speed'].flatMap((resource) => on(resource, [Number(subject.id)]))
 

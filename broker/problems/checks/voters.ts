@@ -6,7 +6,7 @@ import { within } from '../../../host/scheduling/sleep.ts'
 import type { MemberState } from '../../controller/backends/etcd/status-poll.ts'
 import type { KnownVoters } from '../../controller/backends/voters/known-voters.ts'
 import { type Condition, check, type Finding, nodeSubject, type Subject } from '../condition.ts'
-import { itsEtcd, SERVICES, voterService, votersDisks, votersMachine } from '../resources.ts'
+import { itsEtcd, SERVICES, voterService, votersDisks, votersMachine, votersNetwork } from '../resources.ts'
 
 const FULL_SHARE = 0.8
 /** The result of a slower status poll is used by the next check. */
@@ -60,7 +60,7 @@ const conditions = {
     isSeenByAll: true,
     isObservation: true,
     service: ({ subject }) => voterService(subject.id),
-    needs: [votersMachine, votersDisks, itsEtcd],
+    needs: [votersMachine, votersDisks, itsEtcd, votersNetwork],
   },
   voter_copies_differ: {
     ...COMMON,

@@ -48,6 +48,17 @@ await t.test('a voter that only one node cannot reach is a problem of that node'
   t.strictSame(await listedAfter(45), [`out_of_reach ${id} voter ${hiddenId}`])
 })
 
+await t.test("a voter that has lost its link to the voters' leader stands under that link", async (t) => {
+  for (const at of [0, 1]) {
+    const { cluster, listedAfter } = await threeVoters()
+    const leaderId = cluster.voters!.leaderId!
+    const id = cluster.nodeIds.filter((one) => one !== leaderId)[at]!
+    cluster.simulation.network.partition(cluster.machine(id), cluster.machine(leaderId))
+    const listed = (await listedAfter(45)).filter((one) => one.startsWith(`voter_down ${id}`))
+    t.match(listed.join(), /^voter_down \d from \w+$/)
+  }
+})
+
 await t.test('a database that cannot be shrunk is listed before it is full, and until it is shrunk', async (t) => {
   const { database, listedAfter } = await threeVoters()
   const nearlyFull = [1, 2, 3].map((id) => `voter_nearly_full ${id}`)
