@@ -76,9 +76,9 @@ export function readPositions(parts: Coordinators, onLoaded: (topic: string, ind
   parts.shareCoordinator.forEachMachine((machine, index) => {
     onLoaded(SHARE_TOPIC, index)
     for (const { key, state } of machine.states.values()) {
-      const { startOffset, deliveryCompleteCount, batches } = state
+      const { startOffset, deliveryCompleteCount, batches, removals } = state
       if (startOffset < 0 || isStartsId(key.groupId)) continue
-      shares.push({ ...key, startOffset, deliveryCompleteCount, batches: [...batches] })
+      shares.push({ ...key, startOffset, deliveryCompleteCount, batches: [...batches], ...(removals && { removals }) })
     }
   })
   const moves = parts.delay.moves.readAll()

@@ -6,10 +6,13 @@ import { restoredName } from '../../../protocol/backups.ts'
 import type { DownloadSpec } from '../../../protocol/controller-annotations.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { MOVES_TOPIC } from '../../../protocol/internal-topics.ts'
+import type { StateBatch } from '../../../protocol/share-record-state.ts'
 import { owningGroup } from '../../../protocol/subscribers.ts'
 import { partitionKey } from '../../../storage/remote/manifest.ts'
 import { ClaimMove, WriteMove } from '../../coordinator/moves/calls.ts'
 import { encodeProgress, moveKey } from '../../coordinator/moves/progress.ts'
+import { formatToken, parseToken } from '../../delivery/copy/calls.ts'
+import { FINISHING } from '../../delivery/share/in-flight/in-flight-run.ts'
 import { DELAY_TARGET_ID } from '../../metadata/derived-topics.ts'
 import { RESOURCE, type TopicImage } from '../../metadata/image.ts'
 import type { TieringContext } from '../context.ts'
@@ -26,20 +29,21 @@ export type QueuePositionsOptions = GroupOptions & Pick<TieringContext, 'calls'>
 
 /** Can be repeated. Rejects with RestoreError or ClientError. */
 export async function writeQueuePositions(options: QueuePositionsOptions, topic: TopicImage, download: DownloadSpec) {
-  await writeGroupPositions({ ...options, snapshot: renamed(options.snapshot, topic, download) })
+  await writeGroupPositions({ ...options, snapshot: renamed(options, topic, download) })
   await writeReleases(options, topic, download.sourceId!)
 }
 
 /** The snapshot with only this topic's positions, under the new ids. */
-function renamed(snapshot: Snapshot, topic: TopicImage, { sourceId, idPrefix }: DownloadSpec): Snapshot {
+function renamed({ image, snapshot }: GroupOptions, topic: TopicImage, { sourceId, idPrefix }: DownloadSpec): Snapshot {
   const source = snapshot.topics.find(({ id }) => id === sourceId)!
-  const { entry } = savedQueuesOf(snapshot).find(({ topics }) => topics.includes(source))!
+  const { entry, topics } = savedQueuesOf(snapshot).find((queue) => queue.topics.includes(source))!
+  const newIds = new Map(topics.map(({ id, name }) => [id, image.topics.byName(restoredName(name, idPrefix!))?.id]))
   const ownIds = new Set(entry.groups.flatMap(({ id, deadLetters }) => [id, deadLetters]))
   const shares = snapshot.shares.flatMap((share) => {
     const owner = owningGroup(share.groupId)
     if (share.topicId !== sourceId || (isPosition(share) && !ownIds.has(owner))) return []
     const groupId = isPosition(share) ? share.groupId.replace(owner, restoredName(owner, idPrefix!)) : share.groupId
-    return { ...share, groupId, topicId: topic.id }
+    return { ...share, groupId, topicId: topic.id, batches: share.batches.map((one) => withRenamedToken(one, newIds)) }
   })
   const groups = snapshot.groups.flatMap((group) => {
     if (!ownIds.has(group.id)) return []
@@ -50,6 +54,18 @@ function renamed(snapshot: Snapshot, topic: TopicImage, { sourceId, idPrefix }: 
   })
   const saved = savedPartitionsOf(snapshot, source).map((one) => [partitionKey(topic.id, one.partition), one])
   return { ...snapshot, shares, groups, partitions: Object.fromEntries(saved) }
+}
+
+/** The original queue may have stored a result or a dead letter after the point, so the restored topic has to be asked. */
+function withRenamedToken(batch: StateBatch, newIds: ReadonlyMap<string, string | undefined>): StateBatch {
+  const { attempt } = batch
+  if (attempt?.ticket === undefined) return batch
+  const prefix = attempt.ticket.startsWith(FINISHING) ? FINISHING : ''
+  const token = parseToken(attempt.ticket.slice(prefix.length))
+  const topicId = token && newIds.get(token.topicId)
+  if (!topicId) return batch
+  const ticket = prefix + formatToken({ ...token, topicId, producerId: token.producerId + PRODUCER_ID_SHIFT })
+  return { ...batch, attempt: { ...attempt, ticket } }
 }
 
 /** The saved leader epochs are below the new ones, so a write that arrives after the forwarder's claim is fenced. */

@@ -133,9 +133,9 @@ export async function statusOfRecord(
   if (state === 'waiting' && !group.isBroadcast) return openStatus(run, String)
   const removals = decodeRemovals(deliveries.removals)
   const removed = removals?.ranges.find(({ firstOffset, lastOffset }) => firstOffset <= offset && offset <= lastOffset)
-  // A result also shows how the job has ended where the group has forgotten that, as after a restore.
+  // A result also shows how the job has ended where the group has forgotten that.
   const orResult = async (status: JobStatus) => (deliveries.hasResults && (await findResult?.())) || status
-  // A restore sets the group's position as a reset does.
+  // The end of a job is stored a moment after its result, and a reset in between takes the job for open.
   if (removed?.cause === 'reset') return await orResult(REMOVED.reset)
   if (removed !== undefined) return REMOVED[removed.cause]
   const ageMs = context.services.host.clock.now() - Number(record.timestamp)

@@ -128,6 +128,51 @@ t.test('a copy leaves its original alone, has paused schedules, and survives a c
   t.has(await cluster.ok('GET', `${copy.queue}/schedules/yearly`), { status: 'paused' })
 })
 
+t.test('a restored job has ended in the way in which it did', async (t) => {
+  const { cluster, jobs, call, begin, opened } = await backedUp(1)
+  const { queue, group } = await cluster.createQueue({ name: 'mail', queue_mode: 'FIFO', ...LETTERS })
+  const ids = await jobs.send(queue, { body: 'skipped' })
+  await jobs.reset(group, 'end')
+  for (const status of ['success', 'reject']) {
+    ids.push(...(await jobs.send(queue, { body: status })))
+    await jobs.answer(group, (await jobs.receive(group))[0]!, status)
+  }
+  await jobs.wait(3000)
+  await call('take')
+  const back = await opened(await begin('mail', { name: 'copy' }))
+  await jobs.wait(20_000)
+  for (const [at, state] of ['skipped', 'done', 'dead'].entries()) {
+    t.strictSame(await jobs.states(back.queue, ids[at]!), [state])
+  }
+})
+
+t.test('a job whose result was on its way is done in a copy only if the copy has that result', async (t) => {
+  for (const isAppended of [false, true]) {
+    const { cluster, jobs, call, begin, opened } = await backedUp(1)
+    const { queue, group } = await cluster.createQueue({ name: 'mail', queue_mode: 'FIFO' })
+    const [, id] = await jobs.send(queue, { body: 1 }, { body: 2 })
+    await jobs.answer(group, (await jobs.receive(group, 1))[0]!, 'success', { result: 1 })
+    const [{ handler }] = await jobs.receive(group, 1)
+    const calls = cluster.nodes.services(1).privateCalls
+    const [attempt, gate] = [calls.attempt.bind(calls), Promise.withResolvers<void>()]
+    calls.attempt = async (to, one, ...rest) => {
+      if (one.name === 'AppendCopy' && !isAppended) await gate.promise
+      const response = await attempt(to, one, ...rest)
+      if (one.name === 'AppendCopy') await gate.promise
+      return response
+    }
+    const acknowledged = cluster.begin('POST', `${group}/ack`, { message: [{ handler, status: 'success', result: 2 }] })
+    await jobs.wait(1000)
+    await call('take')
+    gate.resolve()
+    await cluster.complete(acknowledged)
+    const back = await opened(await begin('mail', { name: 'copy' }))
+    await jobs.wait(60_000)
+    t.strictSame(await jobs.drain(back.groups[0]), isAppended ? [] : [2])
+    t.equal((await jobs.status(back.queue, id!)).result, isAppended ? 2 : undefined)
+  }
+})
+
 t.test('nobody may read the restored queue who may not read the original', async (t) => {
   const { cluster, jobs, as, call, begin, opened } = await backedUp(1, ACLS)
   const { queue, topic } = await cluster.createQueue({ name: 'mail' })
