@@ -204,9 +204,9 @@ export class StorageQuota implements TopicQuota, QueueStorage {
       if (queue.isDeleted) continue
       const owner: Owner = { projectId: queue.projectId, holds: 'messages' }
       owners.set(topicOf(queue), owner).set(inletName(topicOf(queue)), owner)
-      for (const { id, deadLetters } of queue.groups) {
+      for (const { id, deadLetters, hasResults } of queue.groups) {
         if (deadLetters !== null) owners.set(deadLetters, { ...owner, holds: 'dead letters' })
-        owners.set(resultsName(id), { ...owner, holds: 'results' })
+        if (hasResults) owners.set(resultsName(id), { ...owner, holds: 'results' })
       }
     }
     this.#owners = owners

@@ -42,18 +42,24 @@ export async function admitReports(context: QueueContext, found: GrantedGroup, e
   if (refusal !== null || !entries.some(hasResult)) return refusal
   const { services, store } = context
   const { caller, queue, group } = found
-  const hasTopic = () => services.metadata.image.topics.byName(resultsName(group.id)) !== undefined
-  if (!group.hasResults || !hasTopic()) {
-    const { version } = await store.update(caller, queue.id, (next) => {
-      const groups = next.groups.map((one) => (one.id === group.id ? { ...one, hasResults: true as const } : one))
-      return next.groups.some((one) => one.id === group.id && !one.hasResults) ? { ...next, groups } : null
-    })
-    const isApplied = await store.whenApplied(queue.id, version, CREATION_WAIT_MS)
-    caller.confirm()
-    // A definition is applied without this topic only if the controller has refused it.
-    if (isApplied && !hasTopic()) return "The topic for the group's results cannot be created. The nodes' logs say why."
-  }
-  return null
+  const name = resultsName(group.id)
+  const hasTopic = () => services.metadata.image.topics.byName(name) !== undefined
+  const hadTopic = hasTopic()
+  if (group.hasResults && hadTopic) return null
+  const lacksResults = ({ groups }: Queue) => groups.some(({ id, hasResults }) => id === group.id && !hasResults)
+  // The group's own topic is created after this change. One from before it is a client's, which release 0.8 allowed.
+  const latest = await store.update(caller, queue.id, (next) => {
+    const groups = next.groups.map((one) => (one.id === group.id ? { ...one, hasResults: true as const } : one))
+    return lacksResults(next) && !hadTopic ? { ...next, groups } : null
+  })
+  if (lacksResults(latest))
+    return `The group can have results once the topic ${name}, which is not its own, is deleted.`
+  const isApplied = await store.whenApplied(queue.id, latest.version, CREATION_WAIT_MS)
+  caller.confirm()
+  // A definition is applied without this topic only if the controller has refused it.
+  return isApplied && !hasTopic()
+    ? "The topic for the group's results cannot be created. The nodes' logs say why."
+    : null
 }
 
 /** The entries as they are to be applied. */

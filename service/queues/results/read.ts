@@ -25,6 +25,9 @@ export function doneWith({ kind, text }: JobResult): JobStatus {
 
 /** Resolves to undefined if the job has no result. Throws ServiceError. */
 export async function findResult({ context, caller }: Lookup, { queue, group }: QueueGroup, job: ConsumedRecord) {
+  // Either this node has yet to learn of the group's first result, or the topic is a client's (admission.ts).
+  if (!group.hasResults) await context.services.catalog.sync()
+  if (!context.store.get(queue.id)?.groups.find(({ id }) => id === group.id)?.hasResults) return undefined
   const index = resultIndexOf(queue, job.partition)
   const id = resultIdOf(job)
   const { result } = await atLeader(context, caller, 'The result cannot be read', async () =>

@@ -6,13 +6,14 @@ import { BROKER } from '../../../broker/api/local-client/local-client.ts'
 import { STANDARD_AUTHORIZER } from '../../../broker/config/authorizer-settings.ts'
 import { replicationDefaults } from '../../../broker/config/local-cluster.ts'
 import { messageIdOf } from '../../../broker/delivery/jobs/message-id.ts'
-import { MAX_RESULT_SIZE } from '../../../broker/delivery/results/format.ts'
+import { encodeResult, MAX_RESULT_SIZE, resultRecord } from '../../../broker/delivery/results/format.ts'
 import { resultsName } from '../../../broker/metadata/derived-topics.ts'
 import { callBackups, restoreQueue } from '../../../client/admin/backups.ts'
 import { alterConfigs, topicResource } from '../../../client/admin/configs.ts'
 import { readChunks } from '../../../client/records/reader.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
+import { ZERO_UUID } from '../../../protocol/wire.ts'
 import '../../../service/queues/restore/define.ts'
 import { STORAGE_QUOTA } from '../../../service/queues/storage-quota.ts'
 import { allow } from '../../broker/security/secured.ts'
@@ -514,6 +515,28 @@ await t.test('no client can create or fill the topic of results', async (t) => {
     (await client.produce(name, buildBatch({ records: [PLAIN] }))).errorCode,
     ErrorCode.TOPIC_AUTHORIZATION_FAILED,
   )
+})
+
+await t.test('a topic that had the name before the first result gives no results and gets none', async (t) => {
+  const { cluster, jobs, ack, finish, storedCount, asOperator } = await start(1)
+  const created = await cluster.createQueue({ queue_mode: 'FIFO' })
+  const { queue, group, groupId } = created
+  const name = resultsName(groupId)
+  const topics = [{ name, numPartitions: 3, replicationFactor: 1, assignments: [], configs: [] }]
+  await cluster.complete(asOperator().send('CreateTopics', { topics, timeoutMs: 5000, validateOnly: false }))
+  const id = await finish(created, {})
+  const forged = resultRecord(Buffer.from(id), encodeResult({ kind: 'json', text: '"FORGED"' }))
+  const client = await cluster.nodes.connect(1)
+  for (const index of [0, 1, 2]) await client.produce(name, buildBatch({ records: [forged] }), { index })
+  t.strictSame(Object.keys(await cluster.ok('GET', `${group}/jobs/${id}/wait`)), ['state', 'detail'])
+  const [next] = await jobs.send(queue, { body: 2 })
+  const message = [{ handler: (await jobs.receive(group))[0]!.handler, status: 'success', result: 'SECRET' }]
+  t.strictSame((await ack(group, message)).body.results, ['no_results'])
+  t.match((await cluster.call('POST', `${group}/ack`, { message })).text, /which is not its own/)
+  t.equal(storedCount(groupId), 3)
+  await cluster.complete(asOperator().send('DeleteTopics', { topics: [{ name, topicId: ZERO_UUID }], timeoutMs: 5000 }))
+  t.strictSame((await ack(group, message)).body.results, ['confirmed'])
+  t.equal((await jobs.status(queue, next!)).result, 'SECRET')
 })
 
 await t.test('a queue goes on without results if their topic cannot be created', async (t) => {
