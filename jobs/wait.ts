@@ -37,7 +37,8 @@ const OPEN_STATES = ['delayed', 'waiting', 'running', 'retrying']
 const HOLD_MS = 10_000
 /** Below the 500 that a node gives one user by default. Further waits take turns, which are then shorter. */
 const MAX_REQUESTS = 400
-const TURN_MS = 1000
+/** Each turn costs the node two searches for the job, so shorter ones would leave it no time for the workers. */
+const TURN_MS = 4000
 /** The time that a node has to respond once the wait is over. */
 const GRACE_MS = 1000
 

@@ -29,6 +29,15 @@ export interface SearchRange {
   readonly isWanted?: (from: number, end: number) => boolean
 }
 
+type Span = Pick<SearchRange, 'from' | 'end'>
+
+/** The hashes of consecutive offsets in a block that has no page. */
+interface Run {
+  readonly leaderEpoch: number
+  readonly from: number
+  readonly hashes: number[]
+}
+
 /** Most hashes are ruled out by their low bits, which is several times faster than asking a Set. */
 class WantedHashes {
   readonly #hashes: ReadonlySet<number>
@@ -43,17 +52,20 @@ class WantedHashes {
     return this.#lowBits[hash & 0x3fff] === 1 && this.#hashes.has(hash)
   }
 
-  /** A block without a page may have any id. */
-  mayBeIn(page: Uint32Array | null | undefined): boolean {
-    if (page == null) return true
-    for (let at = 0; at < page.length; at++) if (this.has(page[at]!)) return true
-    return false
+  /** The offsets from the first match to the last, if `hashes` are those of consecutive offsets from `from` on. */
+  spanIn(hashes: ArrayLike<number>, from: number): Span | null {
+    let [first, end] = [0, hashes.length]
+    while (first < end && !this.has(hashes[first]!)) first++
+    while (first < end && !this.has(hashes[end - 1]!)) end--
+    return first < end ? { from: from + first, end: from + end } : null
   }
 }
 
 export class IdSearch {
   readonly #host: Host
   readonly #reads = new WeakMap<Partition, Semaphore>()
+  /** The last that was read. The searches for the jobs of one batch, and those for recent results, read the same. */
+  readonly #runs = new WeakMap<Partition, Run>()
 
   constructor(host: Host) {
     this.#host = host
@@ -70,13 +82,20 @@ export class IdSearch {
     const budget = new TimeBudget(this.#host, 'bulk', 'searching for message ids')
     const endMs = clock.monotonic() + SEARCH_LIMIT_MS
     const reads = this.#reads.getOrInsertComputed(partition, () => new Semaphore(MAX_READS))
-    /** The first offsets of those of so many blocks that have to be read. */
-    const candidates = async (base: number, count: number): Promise<number[]> => {
+    /** What has to be read of so many blocks. */
+    const candidates = async (start: number, count: number) => {
       // The last block gets its page only when it is complete.
-      const pages = base + BLOCK_OFFSETS > committedOffset ? [null] : await readPages(disk, log, base, count)
-      return pages.flatMap((page, at) => (wanted.mayBeIn(page) ? base + at * BLOCK_OFFSETS : []))
+      const pages = start + BLOCK_OFFSETS > committedOffset ? [null] : await readPages(disk, log, start, count)
+      return pages.flatMap((page, at) => {
+        const base = start + at * BLOCK_OFFSETS
+        const span = page && wanted.spanIn(page, base)
+        if (page !== null && span === null) return []
+        // A page with fewer hashes does not tell their offsets.
+        const { from, end } = span && page.length === BLOCK_OFFSETS ? span : { from: base, end: base + BLOCK_OFFSETS }
+        return { base, from, end: Math.min(end, rangeEnd), hasPage: page !== null }
+      })
     }
-    const readBlock = async (from: number, end: number, needsPage = true): Promise<boolean> => {
+    const readBlock = async ({ from, end }: Span, needsPage: boolean, run?: Run): Promise<boolean> => {
       const hashes: number[] = []
       let isWhole = needsPage && end - from === BLOCK_OFFSETS
       for (let next = from; next < end;) {
@@ -94,6 +113,7 @@ export class IdSearch {
             readStoredId(headers) ?? Buffer.from(readDerivedId(topic, { partition: index, offset, timestamp }, headers))
           const hash = hashOfId(id)
           hashes.push(hash)
+          if (run !== undefined && offset === run.from + run.hashes.length) run.hashes.push(hash)
           const text = wanted.has(hash) ? Buffer.from(id).toString() : null
           if (text !== null && ids.has(text)) onFound(text, record, headers)
           return true
@@ -104,26 +124,47 @@ export class IdSearch {
       if (isSameLog && isWhole) this.#keep(partition, from, hashes)
       return true
     }
+    const readWithoutPage = async ({ from, end }: Span): Promise<boolean> => {
+      if (end - from === BLOCK_OFFSETS) return await readBlock({ from, end }, true)
+      const run = this.#runAt(partition, leaderEpoch, from)
+      const knownEnd = Math.min(end, run.from + run.hashes.length)
+      const span = wanted.spanIn(run.hashes.slice(from - run.from, knownEnd - run.from), from)
+      return (span === null || (await readBlock(span, false))) && (await readBlock({ from: knownEnd, end }, false, run))
+    }
     for (let next = first; next < rangeEnd;) {
       const sparseEnd = hasFile(disk, log, next) ? null : await reads.run(() => endIfSparse(partition, next))
       if (sparseEnd !== null) {
-        if (!(await reads.run(() => readBlock(next, Math.min(sparseEnd, rangeEnd), false)))) return false
+        if (!(await reads.run(() => readBlock({ from: next, end: Math.min(sparseEnd, rangeEnd) }, false)))) return false
         next = sparseEnd
         continue
       }
       const start = next - (next % BLOCK_OFFSETS)
       const fileEnd = Math.min(rangeEnd, fileEndOf(next))
-      for (const base of await reads.run(() => candidates(start, Math.ceil((fileEnd - start) / BLOCK_OFFSETS)))) {
-        const [from, end] = [Math.max(base, next), Math.min(base + BLOCK_OFFSETS, rangeEnd)]
-        if (range.isWanted?.(from, end) === false) continue
-        // While this search waits, another may read the block.
-        const isInTime = await reads.run(async () => (await candidates(base, 1)).length === 0 || readBlock(from, end))
+      for (const block of await reads.run(() => candidates(start, Math.ceil((fileEnd - start) / BLOCK_OFFSETS)))) {
+        if (range.isWanted?.(Math.max(block.base, next), Math.min(block.base + BLOCK_OFFSETS, rangeEnd)) === false)
+          continue
+        const isInTime = await reads.run(async () => {
+          // While this search waits, another may read the block.
+          const [left] = block.hasPage ? [block] : await candidates(block.base, 1)
+          const span = left && { from: Math.max(left.from, next), end: left.end }
+          return !span || (await (left.hasPage ? readBlock(span, false) : readWithoutPage(span)))
+        })
         if (!isInTime) return false
       }
       if (budget.isOver) await budget.next()
       next = fileEnd
     }
     return true
+  }
+
+  /** A run of the block of `from` that reaches this offset. */
+  #runAt(partition: Partition, leaderEpoch: number, from: number): Run {
+    const last = this.#runs.get(partition)
+    const isInBlock = last?.leaderEpoch === leaderEpoch && last.from >= from - (from % BLOCK_OFFSETS)
+    if (isInBlock && last.from <= from && from <= last.from + last.hashes.length) return last
+    const run = { leaderEpoch, from, hashes: [] }
+    this.#runs.set(partition, run)
+    return run
   }
 
   /** A full disk makes searches slow, but must not keep anybody from finding or cancelling a job. */
@@ -150,6 +191,6 @@ export async function endIfSparse(partition: Partition, from: number): Promise<n
 /** The first offset with a timestamp from `timeMs` on; Infinity if there is none. Rejects if a read fails. */
 export async function offsetAt({ log }: Partition, timeMs: number): Promise<number> {
   if (timeMs <= 0) return 0
-  const found = timeMs === Infinity ? null : await log.offsetForTimestamp(Math.floor(timeMs))
+  const found = timeMs === Infinity || log.logEndOffset === 0 ? null : await log.offsetForTimestamp(Math.floor(timeMs))
   return found?.offset ?? Infinity
 }

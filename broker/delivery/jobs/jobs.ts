@@ -1,20 +1,20 @@
 // Finds a message by its id, and ends the waits of retries, at the leader of a partition. Both calls can be repeated.
 
-import { within } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { storedDueTime } from '../../../protocol/records/delay-headers.ts'
 import { array, bool, float64, int16, int32, string, versions } from '../../../protocol/schema.ts'
 import { delayTargetOf } from '../../metadata/derived-topics.ts'
 import type { TopicImage } from '../../metadata/image.ts'
 import { type Body, privateCall } from '../../network/peers/private-calls.ts'
-import { stillLeads } from '../delay/still-leads.ts'
+import type { Partition } from '../../replication/partition.ts'
 import { offsetAt } from './id-search.ts'
 import {
+  asLeader,
   CALL_TIMEOUT_MS,
   type JobParts,
-  ledPartition,
   place,
   placeOf,
+  searchAllCommitted,
   searchFailure,
   whenAllCommitted,
 } from './leader.ts'
@@ -51,11 +51,10 @@ export class Jobs {
   readonly #parts: JobParts
 
   constructor(parts: JobParts) {
-    const { host, calls } = parts
+    const { calls } = parts
     this.#parts = parts
-    const inTime = <Result>(work: Promise<Result>, late: Result) => within(host.timers, CALL_TIMEOUT_MS, work, late)
-    calls.serve(FindRecords, (asked) => inTime(this.#findHere(asked), findFailure(REQUEST_TIMED_OUT)))
-    calls.serve(RetryRecords, (asked) => inTime(this.#retryHere(asked), retryFailure(REQUEST_TIMED_OUT)))
+    calls.serve(FindRecords, asLeader(parts, findFailure, this.#findHere.bind(this)))
+    calls.serve(RetryRecords, asLeader(parts, retryFailure, this.#retryHere.bind(this)))
   }
 
   /** Searches a partition of a queue's topic, of its inlet or of a group's dead letters. */
@@ -72,31 +71,22 @@ export class Jobs {
     return result ?? retryFailure(NOT_LEADER_OR_FOLLOWER)
   }
 
-  async #findHere(asked: Body<typeof findRequest>): Promise<FindResult> {
+  async #findHere(partition: Partition, asked: Body<typeof findRequest>): Promise<FindResult | number> {
     const { metadata, shares, search, delay } = this.#parts
-    const partition = await ledPartition(this.#parts, asked)
-    if (typeof partition === 'number') return findFailure(partition)
     const cancelled = shares.cancelledIn(partition)
-    const errorCode = (cancelled.needsLoad ? await cancelled.load() : NONE) || (await whenAllCommitted(partition))
-    if (errorCode !== NONE) return findFailure(errorCode)
-    // A replaced leader would lack the latest records and cancellations.
-    const isLeader = partition.isLeader && (await stillLeads(this.#parts, partition, cancelled.leaderEpoch))
-    if (!isLeader) return findFailure(NOT_LEADER_OR_FOLLOWER)
+    const errorCode = cancelled.needsLoad ? await cancelled.load() : NONE
+    if (errorCode !== NONE) return errorCode
     const isInlet = delayTargetOf(metadata.image.configs, partition.topic) !== null
     const found: { offset: number; due: number }[] = []
-    let isComplete: boolean
-    try {
+    const isComplete = await searchAllCommitted(this.#parts, partition, cancelled.leaderEpoch, async () => {
       const offsetOf = (bound: number) => (asked.isByTime ? offsetAt(partition, bound) : bound)
-      const range = { from: await offsetOf(asked.from), end: await offsetOf(asked.end) }
-      isComplete = await search.find(partition, range, new Set([asked.id]), (_id, { offset, timestamp }, headers) => {
+      const from = await offsetOf(asked.from)
+      const range = { from, end: from === Infinity ? from : await offsetOf(asked.end) }
+      return await search.find(partition, range, new Set([asked.id]), (_id, { offset, timestamp }, headers) => {
         if (found.push({ offset, due: isInlet ? storedDueTime(headers, timestamp) : 0 }) > MAX_FOUND + 1) found.shift()
       })
-    } catch (error) {
-      return findFailure(searchFailure(this.#parts, partition, error))
-    }
-    // A follower knows of no committed records, and so finds none.
-    if (!partition.isLeader || partition.leaderEpoch !== cancelled.leaderEpoch)
-      return findFailure(NOT_LEADER_OR_FOLLOWER)
+    })
+    if (typeof isComplete === 'number') return isComplete
     const forwarder = isInlet ? delay.forwarders?.inletForwarder(asked.topicId, asked.index) : undefined
     // Only the forwarder's cursor tells a waiting record from one that was purged, or whose cancellation is forgotten.
     const knowsCursor = forwarder?.hasResumed && forwarder.leaderEpoch === cancelled.leaderEpoch
@@ -109,31 +99,29 @@ export class Jobs {
       isReleased: forwarder?.hasMoved({ offset, due }) ?? false,
     }))
     // A cancellation that is not saved could still be lost.
-    if ((await cancelled.whenSaved) === false) return findFailure(NOT_LEADER_OR_FOLLOWER)
+    if ((await cancelled.whenSaved) === false) return NOT_LEADER_OR_FOLLOWER
     return { errorCode: NONE, isComplete: isComplete && found.length <= MAX_FOUND, records }
   }
 
-  async #retryHere(asked: Body<typeof retryRequest>): Promise<RetryResult> {
+  async #retryHere(partition: Partition, asked: Body<typeof retryRequest>): Promise<RetryResult | number> {
     const { partitions, search } = this.#parts
-    const partition = await ledPartition(this.#parts, asked)
-    if (typeof partition === 'number') return retryFailure(partition)
     const share = await partitions.open(asked, asked.index)
-    if (typeof share === 'number') return retryFailure(share)
+    if (typeof share === 'number') return share
     const { records } = share
-    if (records === null) return retryFailure(share.errorCode)
+    if (records === null) return share.errorCode
     const idAt = new Map<number, string>()
     try {
       const errorCode = await whenAllCommitted(partition)
-      if (errorCode !== NONE) return retryFailure(errorCode)
+      if (errorCode !== NONE) return errorCode
       const isWanted = (from: number, end: number) => records.hasRetries(from, end)
       const range = { from: records.startOffset, end: records.nextOffset, isWanted }
       const onFound = (id: string, { offset }: { offset: number }) => void idAt.set(offset, id)
       const isComplete = asked.ids.length === 0 || (await search.find(partition, range, new Set(asked.ids), onFound))
-      if (!isComplete) return retryFailure(REQUEST_TIMED_OUT)
+      if (!isComplete) return REQUEST_TIMED_OUT
     } catch (error) {
-      return retryFailure(searchFailure(this.#parts, partition, error))
+      return searchFailure(this.#parts, partition, error)
     }
-    if (share.records === null) return retryFailure(NOT_LEADER_OR_FOLLOWER)
+    if (share.records === null) return NOT_LEADER_OR_FOLLOWER
     share.followLogStart()
     const waitingCount = records.counts.waiting
     const offsets = records.endWaits(asked.ids.length === 0 ? null : [...idAt.keys()])
@@ -142,7 +130,7 @@ export class Jobs {
     const saved = share.saveLocks(offsets)
     share.wake()
     const errorCode = await saved
-    if (errorCode !== NONE) return retryFailure(errorCode)
+    if (errorCode !== NONE) return errorCode
     return { errorCode, count, ids: [...new Set(offsets.flatMap((offset) => idAt.get(offset) ?? []))] }
   }
 }

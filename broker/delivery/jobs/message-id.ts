@@ -86,4 +86,5 @@ function isText(bytes: Uint8Array): boolean {
 const lastValue = (headers: readonly Header[], name: string): Uint8Array | null =>
   headers.findLast(({ key }) => key === name)?.value ?? null
 
-const textOf = (bytes: Uint8Array): string => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString()
+export const textOf = (bytes: Uint8Array): string =>
+  Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString()

@@ -43,8 +43,8 @@ export const resultIdAt = (place: Place): string => idAt('job-results', place)
 export const resultIdOf = (job: Place & { readonly headers: readonly Header[] }): string =>
   storedId(job.headers) ?? resultIdAt(job)
 
-export const resultRecord = (id: Uint8Array, value: Uint8Array): RecordInput => ({
+export const resultRecord = (id: string, value: Uint8Array): RecordInput => ({
   key: null,
   value,
-  headers: [{ key: ID_HEADER, value: id }],
+  headers: [{ key: ID_HEADER, value: Buffer.from(id) }],
 })

@@ -5,14 +5,14 @@ import type { Host } from '../../../host/host.ts'
 import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { within } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
-import { buildBatch } from '../../../protocol/records/builder.ts'
+import { buildBatch, type RecordInput } from '../../../protocol/records/builder.ts'
 import { NO_TOKEN } from '../../../protocol/share-record-state.ts'
 import { resultsName } from '../../metadata/derived-topics.ts'
 import type { Partition } from '../../replication/partition.ts'
 import type { Encryption } from '../../security/encryption/encryption.ts'
 import type { CopySender } from '../copy/copy-sender.ts'
 import { takeAt } from '../delay/source-log.ts'
-import { readDerivedId, readStoredId } from '../jobs/message-id.ts'
+import { readDerivedId, readStoredId, textOf } from '../jobs/message-id.ts'
 import type { LockChange } from '../sessionless/calls.ts'
 import type { SharePartition } from '../share/share-partition.ts'
 import { resultIdAt, resultRecord } from './format.ts'
@@ -27,8 +27,8 @@ export interface ResultWriterParts {
 }
 
 interface Ids {
-  readonly id: Buffer
-  readonly resultId: Buffer
+  readonly id: string
+  readonly resultId: string
 }
 
 /** What the results of one partition need before their locks are judged, after which nothing may be awaited. */
@@ -40,8 +40,15 @@ export interface Prepared {
   readonly ids: ReadonlyMap<number, Ids>
 }
 
+export interface StoredResult {
+  readonly offset: number
+  /** The job's. */
+  readonly id: string
+  readonly value: Uint8Array
+}
+
 /** By offset. */
-export type StoredResults = ReadonlyMap<number, Ids & { readonly value: Uint8Array }>
+export type StoredResults = ReadonlyMap<number, StoredResult>
 
 export class ResultWriter {
   /** Is called once the results are durable. */
@@ -77,8 +84,8 @@ export class ResultWriter {
     const ids = await takeAt(partition, offsets, nextTurn, ({ offset, timestamp }, headers) => {
       const stored = readStoredId(headers)
       const place = { partition: index, offset, timestamp }
-      const id = stored ? Buffer.from(stored) : Buffer.from(readDerivedId(topic, place, headers))
-      return [offset, { id, resultId: stored ? id : Buffer.from(resultIdAt(place)) }] as const
+      const id = stored ? textOf(stored) : readDerivedId(topic, place, headers)
+      return [offset, { id, resultId: stored ? id : resultIdAt(place) }] as const
     })
     return new Map(ids)
   }
@@ -88,13 +95,14 @@ export class ResultWriter {
    * take part, so that none overtakes an earlier one of its key.
    */
   store(share: SharePartition, { ids, token, ...target }: Prepared, successes: readonly LockChange[]): Promise<number> {
-    const results: StoredResults = new Map(
-      successes.flatMap(({ offset, result: value }) => {
-        const own = ids.get(offset)
-        return value === null || own === undefined ? [] : [[offset, { ...own, value }] as const]
-      }),
-    )
-    const records = Array.from(results.values(), ({ resultId, value }) => resultRecord(resultId, value))
+    const results = new Map<number, StoredResult>()
+    const records: RecordInput[] = []
+    for (const { offset, result: value } of successes) {
+      const own = ids.get(offset)
+      if (value === null || own === undefined) continue
+      results.set(offset, { offset, id: own.id, value })
+      records.push(resultRecord(own.resultId, value))
+    }
     const copy = { ...target, batch: buildBatch({ records }), isOversized: true }
     const offsets = successes.map(({ offset }) => offset)
     const stored = share.outbox!.finish(offsets, token, copy).then(({ errorCode, errorMessage }) => {

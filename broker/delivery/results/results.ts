@@ -6,24 +6,20 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { bytes, float64, int16, string, versions } from '../../../protocol/schema.ts'
 import type { TopicImage } from '../../metadata/image.ts'
 import { type Body, privateCall } from '../../network/peers/private-calls.ts'
+import type { Partition } from '../../replication/partition.ts'
 import { recordsAt } from '../delay/source-log.ts'
-import { stillLeads } from '../delay/still-leads.ts'
+import { BLOCK_OFFSETS } from '../jobs/id-pages.ts'
 import { offsetAt } from '../jobs/id-search.ts'
-import {
-  CALL_TIMEOUT_MS,
-  type JobParts,
-  ledPartition,
-  place,
-  placeOf,
-  searchFailure,
-  whenAllCommitted,
-} from '../jobs/leader.ts'
+import { asLeader, CALL_TIMEOUT_MS, type JobParts, place, placeOf, searchAllCommitted } from '../jobs/leader.ts'
 import { decodeResult, type JobResult } from './format.ts'
+import { ReadRecentResult, RecentResults } from './recent-results.ts'
 import type { ResultWriter } from './result-writer.ts'
 import { JobsChanged, type Place, RENEWAL_MS, Watches, WatchJob } from './watches.ts'
 
 /** While a partition has no leader that responds. */
 const RETRY_MS = 200
+/** The search that follows has time for a leader that is slower. */
+const RECENT_TIMEOUT_MS = 1000
 
 /** `sentAtMs` is only where the search begins, so a wrong clock makes it slower and no less complete. */
 const findRequest = { ...place, id: string(), sentAtMs: float64() }
@@ -46,13 +42,16 @@ export class Results {
   readonly #waiting = new Map<string, Set<Wake>>()
 
   constructor(parts: JobParts, nodeId: number, writer: ResultWriter) {
-    const { host, calls } = parts
+    const { calls } = parts
+    const recent = new RecentResults(parts)
     this.#parts = parts
     this.#nodeId = nodeId
     this.#watches = new Watches(parts)
-    writer.onStored = (share, results) => this.#watches.onStored(share, results)
-    const late = failure(ErrorCode.REQUEST_TIMED_OUT)
-    calls.serve(FindResult, (asked) => within(host.timers, CALL_TIMEOUT_MS, this.#findHere(asked), late))
+    writer.onStored = (share, results) => {
+      this.#watches.onStored(share, results)
+      recent.add(share, results)
+    }
+    calls.serve(FindResult, asLeader(parts, failure, this.#findHere.bind(this)))
     calls.serve(JobsChanged, ({ jobs, ...changed }) => {
       for (const { offset, id, result } of jobs) {
         const decoded = result === null ? undefined : decodeResult(result)
@@ -74,31 +73,30 @@ export class Results {
     return { errorCode, result: result && decodeResult(result) }
   }
 
-  async #findHere(asked: Body<typeof findRequest>): Promise<Body<typeof findResponse>> {
+  #findHere(partition: Partition, asked: Body<typeof findRequest>): Promise<Body<typeof findResponse> | number> {
     const { host, search } = this.#parts
-    const partition = await ledPartition(this.#parts, asked)
-    if (typeof partition === 'number') return failure(partition)
-    const { leaderEpoch } = partition
-    const errorCode = await whenAllCommitted(partition)
-    if (errorCode !== ErrorCode.NONE) return failure(errorCode)
-    // A replaced leader would lack the latest results.
-    const isLeader = partition.isLeader && (await stillLeads(this.#parts, partition, leaderEpoch))
-    if (!isLeader) return failure(ErrorCode.NOT_LEADER_OR_FOLLOWER)
-    try {
-      const sent = await offsetAt(partition, asked.sentAtMs)
+    return searchAllCommitted(this.#parts, partition, partition.leaderEpoch, async () => {
+      const sent = Math.min(await offsetAt(partition, asked.sentAtMs), partition.committedOffset)
+      // A block that is read from its start gets a page, which the searches for its other results use.
+      const start = sent - (sent % BLOCK_OFFSETS)
       const offsets: number[] = []
       const searchIn = (from: number, end: number) =>
         search.find(partition, { from, end }, new Set([asked.id]), (_id, { offset }) => void offsets.push(offset))
-      const isInTime = (await searchIn(sent, Infinity)) && (offsets.length > 0 || (await searchIn(0, sent)))
-      // A follower knows of no committed records, and so finds none.
-      if (!partition.isLeader || partition.leaderEpoch !== leaderEpoch) return failure(ErrorCode.NOT_LEADER_OR_FOLLOWER)
-      if (!isInTime) return failure(ErrorCode.REQUEST_TIMED_OUT)
+      const isInTime = (await searchIn(start, Infinity)) && (offsets.length > 0 || (await searchIn(0, start)))
+      if (!isInTime) return ErrorCode.REQUEST_TIMED_OUT
       const nextTurn = () => new TimeBudget(host, 'bulk', 'reading a result').next()
       const [record] = await recordsAt(partition, offsets.slice(-1), nextTurn)
       return { errorCode: ErrorCode.NONE, result: record?.value ?? null }
-    } catch (error) {
-      return failure(searchFailure(this.#parts, partition, error))
-    }
+    })
+  }
+
+  /** The result of a job that has ended lately, without a search. Undefined says nothing about the job. */
+  async findRecent(topic: TopicImage, groupId: string, id: string): Promise<JobResult | undefined> {
+    const ask = (leaderId: number) =>
+      this.#parts.calls.toBroker(leaderId, ReadRecentResult, { groupId, topicId: topic.id, id }, RECENT_TIMEOUT_MS)
+    const responses = await Promise.all(Array.from(new Set(topic.partitions.map(({ leader }) => leader)), ask))
+    const result = responses.find((response) => response?.result)?.result
+    return result ? decodeResult(result) : undefined
   }
 
   /**

@@ -118,7 +118,7 @@ class WatchedPartition implements ShareWaiter {
     for (const offset of offsets) {
       for (const watcherId of this.#watches.get(offset)?.watcherIds ?? []) {
         const { id = '', value = null } = results?.get(offset) ?? {}
-        byWatcher.getOrInsert(watcherId, []).push({ offset, id: id.toString(), result: value })
+        byWatcher.getOrInsert(watcherId, []).push({ offset, id, result: value })
       }
       this.#watches.delete(offset)
     }

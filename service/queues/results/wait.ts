@@ -1,14 +1,14 @@
 // Waits for a job to end in one group. It finds the job's record, and the leader of that record's partition says when
 // there is more to know. A job that is delayed or redriven has several records, which are watched one after another.
 
-import { DELAYED } from '../../../broker/api/service-port.ts'
+import { DELAYED, timeOfId } from '../../../broker/api/service-port.ts'
 import { Backoff } from '../../../host/scheduling/backoff.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import type { ProjectCaller } from '../../caller.ts'
 import { invalid } from '../../errors.ts'
 import type { GroupIds } from '../access.ts'
 import { type QueueContext, topicImage } from '../context.ts'
-import { messagesOf } from '../delivery.ts'
+import { topicOf } from '../definition.ts'
 import { describeInGroup } from '../jobs/describe.ts'
 import type { JobStatus } from '../jobs/states.ts'
 import { resultRefusal } from './admission.ts'
@@ -37,8 +37,9 @@ export async function waitForJob(
   const target = await context.access.readyGroup(caller, 'ConsumeMessages', ids)
   const refusal = resultRefusal(context, target)
   if (refusal !== null) throw invalid(refusal)
+  const topic = topicImage(context, topicOf(target.queue))
   const sent = context.recentSends.placeOf(id)
-  if (sent?.topicId === messagesOf(context, target).topicId) {
+  if (sent?.topicId === topic.id) {
     const result = await results.wait(
       { ...sent, groupId: target.group.id },
       id,
@@ -50,6 +51,10 @@ export async function waitForJob(
   }
   const backoff = new Backoff(IN_TRANSIT)
   for (let watched = ''; ;) {
+    // A Kafka producer may give an id of its own to a further job.
+    const recent = timeOfId(id) === null ? undefined : await results.findRecent(topic, target.group.id, id)
+    caller.confirm()
+    if (recent !== undefined) return doneWith(recent)
     const { status, open } = await describeInGroup({ context, caller, id }, target)
     caller.confirm()
     const leftMs = endMs - host.clock.monotonic()

@@ -116,6 +116,7 @@ await t.test('on three nodes', async (t) => {
     t.equal(storedCount(groupId), 1)
     await jobs.reset(group)
     t.notOk('result' in (await jobs.status(queue, id!)))
+    t.equal((await cluster.ok('GET', `${group}/jobs/${id}/wait?time_wait=0`)).state, 'waiting')
     await jobs.answer(group, (await jobs.receive(group))[0]!, 'success', { result: 4 })
     t.equal((await jobs.status(queue, id!)).result, 4)
   })
@@ -238,8 +239,10 @@ await t.test('on three nodes', async (t) => {
 
   await t.test('a purge erases the results, and so does the deletion of their group or queue', async (t) => {
     const [one, other] = [await cluster.createQueue({}), await cluster.createQueue({})]
-    for (const created of [one, other]) await finish(created, { result: 1 })
+    const id = await finish(one, { result: 1 })
+    await finish(other, { result: 1 })
     await cluster.ok('POST', `${one.queue}/purge`)
+    t.strictSame(failure(await cluster.call('GET', `${one.group}/jobs/${id}/wait`)), UNKNOWN_JOB)
     t.strictSame([storedCount(one.groupId), storedCount(other.groupId)], [0, 1])
     t.equal((await jobs.status(one.queue, await finish(one, { result: 2 }))).result, 2)
     await cluster.ok('DELETE', one.group)
@@ -365,6 +368,37 @@ await t.test('on three nodes', async (t) => {
       }
     },
   )
+})
+
+await t.test('a wait for a recent job makes no search, and a later one reads few of the other results', async (t) => {
+  const { cluster, jobs, ack } = await start(1)
+  const { queue, group, groupId } = await cluster.createQueue({ queue_mode: 'FIFO' })
+  const ids: string[] = []
+  const resultOf = (at: number) => `${at} `.padEnd(1000, 'x')
+  while (ids.length < 2500) {
+    const bodies = Array.from({ length: 100 }, (_, at) => ({ body: ids.length + at }))
+    ids.push(...(await jobs.send(queue, ...bodies)))
+    for (let left = bodies.length; left > 0;) {
+      const received = await jobs.receive(group, 100)
+      await ack(
+        group,
+        received.map(({ handler, message }) => ({ handler, status: 'success', result: resultOf(message.body) })),
+      )
+      left -= received.length
+    }
+  }
+  const { replicas, jobs: finder } = cluster.nodes.services(1)
+  const searches = t.capture(finder, 'find', finder.find)
+  const sample = [0, 1, 999, 1000, 1500, 2000, 2001, 2250, 2499]
+  for (const at of sample) t.equal((await cluster.ok('GET', `${group}/jobs/${ids[at]}/wait`)).result, resultOf(at))
+  t.equal(searches().length, 0)
+  for (const at of sample) t.equal((await jobs.status(queue, ids[at]!)).result, resultOf(at))
+  const { log } = replicas.partition(resultsName(groupId), 0)!
+  const reads = t.capture(log, 'read', log.read)
+  for (const at of sample) {
+    t.equal((await jobs.status(queue, ids[at]!)).result, resultOf(at))
+    t.strictSame([...new Set(reads().map(({ args: [offset] }) => offset))], [at])
+  }
 })
 
 await t.test('only those who may consume from the group see its results and progress', async (t) => {
@@ -525,7 +559,7 @@ await t.test('a topic that had the name before the first result gives no results
   const topics = [{ name, numPartitions: 3, replicationFactor: 1, assignments: [], configs: [] }]
   await cluster.complete(asOperator().send('CreateTopics', { topics, timeoutMs: 5000, validateOnly: false }))
   const id = await finish(created, {})
-  const forged = resultRecord(Buffer.from(id), encodeResult({ kind: 'json', text: '"FORGED"' }))
+  const forged = resultRecord(id, encodeResult({ kind: 'json', text: '"FORGED"' }))
   const client = await cluster.nodes.connect(1)
   for (const index of [0, 1, 2]) await client.produce(name, buildBatch({ records: [forged] }), { index })
   t.strictSame(Object.keys(await cluster.ok('GET', `${group}/jobs/${id}/wait`)), ['state', 'detail'])
