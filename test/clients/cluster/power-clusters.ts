@@ -2,6 +2,7 @@
 
 import { join } from 'node:path'
 import { milenaCommand } from '../built.ts'
+import { serviceProperties } from '../dms/session.ts'
 import type { Report } from '../harness.ts'
 import type { Credentials } from './access.ts'
 import type { Machine } from './network.ts'
@@ -9,11 +10,15 @@ import { MilenaNode, type MonitoredNode, quorumProperties } from './servers.ts'
 
 export const PORTS = { port: 9092, controllerPort: 9093, httpPort: 9644 }
 
+export const serviceOf = ({ address }: Machine): string => `${address}:9292`
+
 export interface Site {
   readonly root: string
   /** Node 1 runs on the first one. */
   readonly machines: readonly Machine[]
   readonly properties: readonly string[]
+  /** The nodes serve REST at `serviceOf` their machine. */
+  readonly hasService?: boolean | undefined
   readonly baseProperties?: readonly string[] | undefined
   /** The nodes' variables, as NAME=VALUE. */
   readonly environment: readonly string[]
@@ -62,7 +67,8 @@ function nodesOf(site: Site, propertiesOf: (machine: Machine) => readonly string
       address,
       prefix: [...prefix, 'env', ...site.environment, `XDG_STATE_HOME=${stateOf(site, index + 1)}`],
     }
-    const properties = [...propertiesOf(machine), ...site.properties]
+    const service = site.hasService ? serviceProperties(serviceOf(machine)) : []
+    const properties = [...propertiesOf(machine), ...service, ...site.properties]
     return new MilenaNode({
       ...PORTS,
       milena,

@@ -5,7 +5,7 @@
 //   node --conditions=milena-source test/clients/cluster/power-failure.ts [--partitions 1000] [--dead 1,2,3]
 //     [--defaults | --replicas 3 --min-isr 2] [--archives FOLDER [--init]] [--new-disks 1,2,3]
 //     [--copiers] [--crashed 2,3,1] [--crash-ms 2000] [--changes all | --changes learner:leader,removed:other]
-//     [--limited xfs|ext4]
+//     [--limited xfs|ext4] [--results]
 //
 //   --defaults    the nodes have only their ids and addresses, and the topic only its number of partitions
 //   --archives    the secured cluster of archive-cluster.ts; FOLDER is that of `npm run release`
@@ -16,6 +16,7 @@
 //   --changes     in place of --dead: four nodes have a dynamic quorum, and the power fails while a voter is added or
 //                 removed. Each pair names the moment and the node that stays dead (power-changes.ts). No fsync hangs
 //   --limited     the disks have this file system, and the load keeps them at their limit; use about 12 partitions
+//   --results     jobs run over REST all the while, and every result that a wait has returned must stay; no --archives
 //
 // It prints how long after the start of the two nodes all partitions take writes. Needs root and gcc.
 
@@ -38,8 +39,9 @@ import { assertNone } from './history.ts'
 import { initCluster } from './init-cluster.ts'
 import { isInsidePrivateNetwork, type Machine, PrivateNetwork, rerunInPrivateNetwork } from './network.ts'
 import { type Interruption, parseInterruptions, prepareChange } from './power-changes.ts'
-import { dynamicCluster, stateOf, voterCluster } from './power-clusters.ts'
+import { dynamicCluster, serviceOf, stateOf, voterCluster } from './power-clusters.ts'
 import { hangingEnvironment, PowerDisk } from './power-disk.ts'
+import { ResultLoad } from './result-load.ts'
 import { type MonitoredNode, type Server, untilInSync, usePinnedEtcd } from './servers.ts'
 
 const TOPIC = 'orders'
@@ -67,6 +69,7 @@ const { values } = parseArgs({
     'crash-ms': { type: 'string', default: '2000' },
     changes: { type: 'string' },
     limited: { type: 'string' },
+    results: { type: 'boolean' },
   },
 })
 const interruptions = values.changes === undefined ? undefined : parseInterruptions(values.changes)
@@ -91,7 +94,8 @@ for (const _ of interruptions ? [...IDS, 4] : IDS) machines.push(await network.a
 // Where a write needs every replica, the controller must first rebuild those of the dead node.
 const properties = values['min-isr'] === values.replicas ? REBUILD_PROPERTIES : []
 const baseProperties = values.defaults ? [] : undefined
-const site = { root, machines, properties, baseProperties, environment: await hangingEnvironment(root) }
+const environment = await hangingEnvironment(root)
+const site = { root, machines, properties, baseProperties, environment, hasService: values.results }
 const ofCheckout = interruptions ? dynamicCluster : voterCluster
 const ofArchives = values.init ? initCluster : archiveCluster
 const cluster = values.archives === undefined ? ofCheckout(site) : await ofArchives(site, values.archives)
@@ -101,6 +105,7 @@ const diskOf = (server: Server) => disks[nodes.indexOf(server)]!
 const copiers = values.copiers ? await Copiers.create(root, nodes, TOPIC) : undefined
 const programs = copiers?.processes ?? []
 const acknowledged = new Set<string>()
+let results: ResultLoad | undefined
 let writeCount = 0
 let splitCount = 0
 
@@ -172,6 +177,7 @@ async function partitionsLedBy(id: number): Promise<number[]> {
 async function failUnderLoad(deadId: number, crashed: Server | undefined): Promise<void> {
   const fail = async () => {
     await Promise.all(programs.map((program) => program.start()))
+    await results?.untilProgress()
     if (values.limited) await sleep(SATURATION_MS)
     if (crashed !== undefined) await cutPower([crashed]).then(() => sleep(Number(values['crash-ms'])))
     for (const node of nodes) if (node.id !== deadId) diskOf(node).hang()
@@ -195,6 +201,7 @@ async function serveWithout(deadId: number): Promise<MonitoredNode[]> {
   for (const disk of disks) await disk.restorePower()
   const survivors = nodes.filter(({ id }) => id !== deadId)
   if (values.limited) splitCount += survivors.reduce((sum, node) => sum + countSplitLogs(node.directory, TOPIC), 0)
+  results?.down.add(serviceOf(machines[deadId - 1]!))
   const startMs = performance.now()
   await Promise.all(survivors.map((node) => node.start()))
   const writeToAll = (producer) => writeTo(producer, ALL_PARTITIONS)
@@ -203,6 +210,7 @@ async function serveWithout(deadId: number): Promise<MonitoredNode[]> {
   print(`all ${partitionCount} partitions take writes after ${((performance.now() - startMs) / 1000).toFixed(1)} s`)
   await checkRecords(survivors)
   await copiers?.check(survivors)
+  await results?.check()
   const topic = `after-write-${writeCount}`
   await createTopic(kafkaAt(survivors), topic)
   await produce(kafkaAt(survivors), topic, ['new'])
@@ -212,6 +220,7 @@ async function serveWithout(deadId: number): Promise<MonitoredNode[]> {
 async function startAll(): Promise<void> {
   await Promise.all(nodes.map((node) => node.start()))
   await untilInSync(nodes)
+  results?.down.clear()
 }
 
 async function surviveWithout(deadId: number, crashed: Server | undefined): Promise<void> {
@@ -256,6 +265,7 @@ try {
   }
   await createTopic(kafkaAt(nodes), TOPIC, partitionCount, values.defaults ? {} : replication)
   if (copiers) await createTopic(kafkaAt(nodes), COPIES, partitionCount)
+  if (values.results) results = await ResultLoad.start(machines.map(serviceOf))
   await untilInSync(nodes)
   for (const one of interruptions ?? []) {
     const fact = `a change of voters survives a power failure at ${one.moment}:${one.victim}`
@@ -269,6 +279,7 @@ try {
     if (report.failed === 0) await report.check(`node ${id} fills a new disk`, () => replaceDisk(nodes[id - 1]!))
   }
   await report.check('all records are there in the end', () => checkRecords(nodes))
+  if (results) await report.check('every job has ended, and has kept its result', () => results!.drain())
   if (values.limited)
     await report.check(`${splitCount} logs have ended within a batch`, () => assert.ok(splitCount > 0))
   await cluster.checkAfter?.(report)

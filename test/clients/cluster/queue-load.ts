@@ -2,6 +2,7 @@
 // of the simulation (test/sim/queues).
 
 import assert from 'node:assert/strict'
+import { LONE_START } from '../../../broker/config/confirmation.ts'
 import type { SeededRandom } from '../../../host/simulated/random.ts'
 import { until } from '../../harness/until.ts'
 import { QueueWorkload, type Reply } from '../../sim/queues/workload.ts'
@@ -12,35 +13,38 @@ const DRAIN_LIMIT_MS = 300_000
 /** Messages that each queue must confirm to have made progress. */
 const PROGRESS = 10
 
+/** Requests avoid the addresses in `down`, as with a load balancer: a lost acknowledgement stalls a FIFO queue. */
+export async function restClients(
+  addresses: readonly string[],
+  down: ReadonlySet<string>,
+  random: SeededRandom,
+  version = 'v1.0',
+) {
+  const { projectId, token } = (await Promise.all(addresses.map(logIn)))[0]!
+  const call = async (method: string, path: string, body?: unknown): Promise<Reply | null> => {
+    const serving = addresses.filter((address) => !down.has(address))
+    const url = `http://${random.pick(serving.length > 0 ? serving : addresses)}/${version}/${projectId}${path}`
+    try {
+      const text = body === undefined ? null : JSON.stringify(body)
+      const response = await fetch(url, { method, headers: { 'X-Auth-Token': token }, body: text })
+      const received = await response.text()
+      // A node that has started alone refuses every call in plain text, and not in the format of its API.
+      return received.startsWith(LONE_START) ? null : { status: response.status, body: JSON.parse(received) }
+    } catch (error) {
+      // This is how fetch reports a refused or lost connection.
+      if (error instanceof TypeError) return null
+      throw error
+    }
+  }
+  return { call, pause: () => sleep(random.between(0, 60)), random }
+}
+
 export class QueueLoad {
   readonly #workloads: readonly QueueWorkload[]
 
-  /**
-   * Resolves when both queues make progress. Requests avoid the addresses in `down`, as a load balancer would: a lost
-   * acknowledgement stalls a FIFO queue for 15 s.
-   */
+  /** Resolves when both queues make progress. */
   static async start(addresses: readonly string[], down: ReadonlySet<string>, random: SeededRandom) {
-    const { projectId, token } = (await Promise.all(addresses.map(logIn)))[0]!
-    const call = async (method: string, path: string, body?: unknown): Promise<Reply | null> => {
-      const serving = addresses.filter((address) => !down.has(address))
-      const url = `http://${random.pick(serving.length > 0 ? serving : addresses)}/v1.0/${projectId}${path}`
-      try {
-        const text = body === undefined ? null : JSON.stringify(body)
-        const response = await fetch(url, { method, headers: { 'X-Auth-Token': token }, body: text })
-        return { status: response.status, body: await response.json() }
-      } catch (error) {
-        // This is how fetch reports a refused or lost connection.
-        if (error instanceof TypeError) return null
-        throw error
-      }
-    }
-    const setting = {
-      call,
-      pause: () => sleep(random.between(0, 60)),
-      now: Date.now,
-      random,
-      dropChance: 0,
-    }
+    const setting = { ...(await restClients(addresses, down, random)), now: Date.now, dropChance: 0 }
     const workloads = [
       new QueueWorkload({ ...setting, mode: 'NORMAL', maxDelayMs: 2000 }),
       new QueueWorkload({ ...setting, mode: 'FIFO', maxDelayMs: 0 }),

@@ -61,7 +61,12 @@ export class JobsWithResults {
     this.#isSending = false
     while (this.#open.length > 0) await this.#setting.pause()
     this.#isOver = true
-    for (const job of this.#jobs.filter(({ id }) => id !== undefined)) {
+    await this.readAgain()
+  }
+
+  /** Reads each result that a wait has returned so far. */
+  async readAgain(): Promise<void> {
+    for (const job of this.#jobs.filter(({ isWaitedFor }) => isWaitedFor)) {
       while (!(await this.#read(job, `/queues/results/jobs/${job.id}`))) await this.#setting.pause()
     }
   }
