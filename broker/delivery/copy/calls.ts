@@ -1,33 +1,10 @@
-// The calls by which a share partition's leader copies a batch to another partition once, and their idempotency token.
-// The names of the calls on the wire say "ticket" for it.
+// The calls by which a share partition's leader copies a batch to another partition once. Their names on the
+// wire say "ticket" for the idempotency token (protocol/copy-token.ts).
 
 import { bool, bytes, float64, int16, int32, string, uuid, versions } from '../../../protocol/schema.ts'
 import { privateCall } from '../../network/peers/private-calls.ts'
 
 const V0 = versions(0, 0, { flexible: 0 })
-
-/** The right to append one batch. It also says how to find that batch later. */
-export interface CopyToken {
-  readonly topicId: string
-  readonly index: number
-  readonly leaderEpoch: number
-  readonly producerId: bigint
-  readonly sequence: number
-  /** The batch lies at or after this offset. */
-  readonly offset: number
-}
-
-/** The form in calls and in the share state. It begins with its version. */
-export const formatToken = ({ topicId, index, leaderEpoch, producerId, sequence, offset }: CopyToken): string =>
-  [1, topicId, index, leaderEpoch, producerId, sequence, offset].join(':')
-
-/** null for another version. */
-export function parseToken(text: string): CopyToken | null {
-  if (!/^1:[\w-]+(:\d{1,19}){5}$/.test(text)) return null
-  const [, topicId = '', index, leaderEpoch, producerId = '', sequence, offset] = text.split(':')
-  const place = { topicId, index: Number(index), leaderEpoch: Number(leaderEpoch), offset: Number(offset) }
-  return { ...place, producerId: BigInt(producerId), sequence: Number(sequence) }
-}
 
 export interface CopyResult {
   readonly errorCode: number

@@ -2,13 +2,14 @@
 // produce, which keeps to the topic's limits, and which a crash can repeat.
 
 import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
+import { parseToken } from '../../../protocol/copy-token.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { Fields } from '../../../protocol/field.ts'
 import { NO_TOKEN } from '../../../protocol/share-record-state.ts'
 import { appendAtLeader, PRODUCE_TIMEOUT_MS } from '../../data/produce/produce-to-leader.ts'
 import { isMilena } from '../../metadata/features.ts'
 import { type Body, type PrivateCall, UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
-import { AppendCopy, CloseToken, type CopyResult, copyResult, IssueToken, parseToken, SEARCH_ENDED } from './calls.ts'
+import { AppendCopy, CloseToken, type CopyResult, copyResult, IssueToken, SEARCH_ENDED } from './calls.ts'
 import { type CopyParts, CopyTarget, WAIT_MS } from './target.ts'
 
 const CALL_TIMEOUT_MS = WAIT_MS + 2000

@@ -7,6 +7,7 @@
 import { DiskError } from '../../../host/disk.ts'
 import type { Host } from '../../../host/host.ts'
 import { within } from '../../../host/scheduling/sleep.ts'
+import { type CopyToken, formatToken, parseToken } from '../../../protocol/copy-token.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { batchBaseSequence, batchProducerId, setProducer } from '../../../protocol/records/batch.ts'
 import { eachBatch } from '../../../protocol/records/cursor.ts'
@@ -21,17 +22,7 @@ import type { ProduceRoute } from '../../data/produce/produce-to-leader.ts'
 import type { MetadataLoader } from '../../metadata/loader.ts'
 import type { PrivateCalls } from '../../network/peers/private-calls.ts'
 import type { Partition } from '../../replication/partition.ts'
-import {
-  AppendCopy,
-  CloseToken,
-  type CopyResult,
-  type CopyToken,
-  copyResult,
-  formatToken,
-  IssueToken,
-  parseToken,
-  SEARCH_ENDED,
-} from './calls.ts'
+import { AppendCopy, CloseToken, type CopyResult, copyResult, IssueToken, SEARCH_ENDED } from './calls.ts'
 
 /**
  * For a dead letter, whose record the cluster has accepted under the limits of another topic. `segment.bytes` still

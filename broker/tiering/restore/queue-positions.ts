@@ -4,6 +4,7 @@
 import { checked } from '../../../client/errors.ts'
 import { restoredName } from '../../../protocol/backups.ts'
 import type { DownloadSpec } from '../../../protocol/controller-annotations.ts'
+import { FINISHING, formatToken, parseToken } from '../../../protocol/copy-token.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { MOVES_TOPIC } from '../../../protocol/internal-topics.ts'
 import type { StateBatch } from '../../../protocol/share-record-state.ts'
@@ -11,8 +12,6 @@ import { owningGroup } from '../../../protocol/subscribers.ts'
 import { partitionKey } from '../../../storage/remote/manifest.ts'
 import { ClaimMove, WriteMove } from '../../coordinator/moves/calls.ts'
 import { encodeProgress, moveKey } from '../../coordinator/moves/progress.ts'
-import { formatToken, parseToken } from '../../delivery/copy/calls.ts'
-import { FINISHING } from '../../delivery/share/in-flight/in-flight-run.ts'
 import { DELAY_TARGET_ID } from '../../metadata/derived-topics.ts'
 import { RESOURCE, type TopicImage } from '../../metadata/image.ts'
 import type { TieringContext } from '../context.ts'
@@ -56,7 +55,7 @@ function renamed({ image, snapshot }: GroupOptions, topic: TopicImage, { sourceI
   return { ...snapshot, shares, groups, partitions: Object.fromEntries(saved) }
 }
 
-/** The original queue may have stored a result or a dead letter after the point, so the restored topic has to be asked. */
+/** The original queue may have stored a result or a dead letter after the point, so the restored topic is asked. */
 function withRenamedToken(batch: StateBatch, newIds: ReadonlyMap<string, string | undefined>): StateBatch {
   const { attempt } = batch
   if (attempt?.ticket === undefined) return batch

@@ -6,6 +6,7 @@
 //
 // Kafka keeps a batch, or a state for every one of its offsets once they differ (InFlightBatch, InFlightState).
 
+import { FINISHING } from '../../../../protocol/copy-token.ts'
 import { firstEndingFrom } from '../../../../protocol/offset-ranges.ts'
 import {
   ACQUIRED,
@@ -170,9 +171,6 @@ const lastOf = ({ last }: { readonly last: number }): number => last
 export function indexFrom(runs: readonly { readonly last: number }[], offset: number): number {
   return firstEndingFrom(runs, offset, lastOf)
 }
-
-/** Begins the stored token of a run whose copy is the result of its job. */
-export const FINISHING = 'result:'
 
 /** The run's holder has acknowledged it with a result, which is being stored. */
 export const isFinishing = (run: InFlightRun): boolean => run.state === ARCHIVING && run.token.startsWith(FINISHING)
