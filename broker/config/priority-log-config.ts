@@ -1,15 +1,17 @@
 // What producers may append to one partition of a queue. A partition holds one priority (protocol/priorities.ts), and a
 // Kafka producer chooses the partition. So a record whose header says otherwise is refused: it would wait behind a
-// backlog that it is meant to pass, or hold up the urgent messages.
+// backlog that it is meant to pass, or hold up the urgent messages. A queue without priorities takes the messages of a
+// dead letter queue with any priority, which applies again when they are moved back.
 
 import { isPriority, type Priority, partitionFor, priorityOfPartition } from '../../protocol/priorities.ts'
 import { readLastHeader } from '../../protocol/records/headers.ts'
-import { PRIORITY_HEADER } from '../../protocol/records/queue-headers.ts'
+import { PRIORITY_HEADER, SENT_AT_HEADER } from '../../protocol/records/queue-headers.ts'
 import type { RecordCheck } from '../../protocol/records/record-validator.ts'
 import type { LogConfig } from '../../storage/log/log-config.ts'
 import { isQueueInlet, isQueueTopic } from '../metadata/derived-topics.ts'
 
 const NAME = Buffer.from(PRIORITY_HEADER)
+const SENT_AT = Buffer.from(SENT_AT_HEADER)
 const NORMAL = Buffer.from('normal')
 
 /** `config` is the topic's. It is returned as it is for a topic that is no queue and has no priorities. */
@@ -19,20 +21,23 @@ export function partitionLogConfig(config: LogConfig, topic: string, index: numb
   const checkRecord: RecordCheck = (headers, isKeyNull, now, keyStart) => {
     const given = readLastHeader(headers, NAME) ?? NORMAL
     const isOwn = given.length === own.length && own.every((byte, at) => byte === given[at])
-    if (!isOwn) return refusal(config, Buffer.from(given.subarray(0, NORMAL.length + 1)).toString())
-    return config.checkRecord?.(headers, isKeyNull, now, keyStart) ?? null
+    const fault = isOwn ? null : refusal(config, given, readLastHeader(headers, SENT_AT) !== null)
+    return fault ?? config.checkRecord?.(headers, isKeyNull, now, keyStart) ?? null
   }
   return { ...config, checkRecord }
 }
 
 /** Why no partition of the topic takes a record with this value of the header, or null. */
-export function priorityFault({ hasPriorities }: LogConfig, given: string): string | null {
+export function priorityFault({ hasPriorities }: LogConfig, given: string, isDeadLetter: boolean): string | null {
   if (!isPriority(given)) return `the header ${PRIORITY_HEADER} must be high, normal or low`
-  return hasPriorities || given === 'normal' ? null : `the header ${PRIORITY_HEADER} needs a queue with priorities`
+  return hasPriorities || isDeadLetter || given === 'normal'
+    ? null
+    : `the header ${PRIORITY_HEADER} needs a queue with priorities`
 }
 
-function refusal(config: LogConfig, given: string): string {
-  if (!isPriority(given) || !config.hasPriorities) return priorityFault(config, given)!
+function refusal(config: LogConfig, value: Uint8Array, isDeadLetter: boolean): string | null {
+  const given = Buffer.from(value.subarray(0, NORMAL.length + 1)).toString()
+  if (!isPriority(given) || !config.hasPriorities) return priorityFault(config, given, isDeadLetter)
   const what = given === 'normal' ? `without the header ${PRIORITY_HEADER}` : `with ${PRIORITY_HEADER}=${given}`
   return `the queue has priorities, so a record ${what} must be produced to ${partitionsText(config, given)}`
 }

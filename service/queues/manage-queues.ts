@@ -14,7 +14,7 @@ import {
   sqsDefaults,
 } from '../../protocol/queue-settings.ts'
 import type { ProjectCaller } from '../caller.ts'
-import { invalid } from '../errors.ts'
+import { invalid, unavailable } from '../errors.ts'
 import { newUuid } from '../uuid.ts'
 import { applied, type QueueContext, redefine } from './context.ts'
 import { checkDeadLetterQueue, checkRoomForDeadLetters, withInheritedSources } from './dead-letter-queues.ts'
@@ -137,11 +137,16 @@ export async function changeQueue(
   await context.services.catalog.sync()
   const queue = await context.access.queue(caller, 'ChangeSettings', id)
   await checkTopics(context, queue, changed(context, caller, queue, change))
-  return await redefine(context, caller, 'ChangeSettings', id, (next) => ({
+  const stored = await redefine(context, caller, 'ChangeSettings', id, (next) => ({
     ...changed(context, caller, next, change),
     ...(change.deduplicationWindowMs !== undefined && { idsExpiredUntilMs: idsExpiredUntilMs(context, next) }),
     changedAtMs: Math.floor(context.services.host.clock.now()),
   }))
+  const present = context.store.get(id) ?? stored
+  if (!change.hasPriorities || settingsOf(present).hasPriorities) return stored
+  // reconcile/apply.ts has turned them off again, and the check finds the reason.
+  await checkTopics(context, present, stored)
+  throw unavailable('The partitions for the priorities could not be added. The rest of the change is in effect.')
 }
 
 function idsExpiredUntilMs({ services }: QueueContext, queue: Queue): number {

@@ -47,6 +47,12 @@ export async function applyQueue(context: ApplyContext, entry: Entry<Queue>): Pr
   }
   if (queue.isDeleted) await keepReferences(services, queue)
   const consumerGroupIds = queue.isDeleted ? [] : await createResources(context, wanted, refusals)
+  if (refusals.length > 0 && !queue.isDeleted && lacksPartitions(services, queue)) {
+    services.host.logger.warn('queues: priorities are turned off again', { queue: id, error: refusals[0]!.message })
+    const settings = { ...queue.settings, hasPriorities: false }
+    await catalog.write([put(QUEUES, id, { ...queue, settings, version: queue.version + 1 }, revision)])
+    return false
+  }
   const status = catalog.get(QUEUE_STATUSES, id)
   if (status?.value.version !== queue.version) {
     // A request can succeed while this node's metadata lags, and the offset has to cover the groups' configs.
@@ -102,6 +108,12 @@ async function createResources({ services, admin, started }: ApplyContext, queue
   }
   started.set(queue.id, layout)
   return consumerGroupIds
+}
+
+/** The cluster may have lost the room for the priorities since it was checked. High and low sends could only fail. */
+function lacksPartitions({ metadata }: ServicePort, queue: Queue): boolean {
+  const { name, minPartitionCount = 0 } = wantedTopics(queue)[0]!
+  return metadata.image.topics.byName(name)!.partitions.length < minPartitionCount
 }
 
 /** A topic must not be created without its ACLs, and the rest of the queue must not wait for those. */

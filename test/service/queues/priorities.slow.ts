@@ -2,11 +2,9 @@
 
 import t from 'tap'
 import { loadOperatorCalls } from '../../../broker/api/handlers/cluster/milena-call.ts'
-import { BROKER } from '../../../broker/api/local-client/local-client.ts'
-import { put } from '../../../broker/coordinator/catalog/entries.ts'
+import { BROKER, LocalClient } from '../../../broker/api/local-client/local-client.ts'
 import { callBackups, restoreQueue } from '../../../client/admin/backups.ts'
 import { produceRecords } from '../../../client/records/producer.ts'
-import { QUEUES } from '../../../service/queues/definition.ts'
 import '../../../service/queues/restore/define.ts'
 import { joined } from '../../broker/delivery/share/harness.ts'
 import { TIERING } from '../../broker/tiering/harness.ts'
@@ -206,16 +204,25 @@ await t.test('a job keeps its priority through a delay, a retry, the dead letter
   t.equal(await order(group), '')
 })
 
-await t.test('a job keeps its priority through a dead letter queue that has none', async (t) => {
-  const { cluster, jobs, order } = one
-  const letters = await cluster.createQueue({})
-  const { queue, group } = await cluster.createQueue({ ...ON, ...LETTERS, dead_letter_queue_id: letters.id })
-  await jobs.send(queue, ...ONE_OF_EACH)
-  for (const _ of ONE_OF_EACH) await jobs.answer(group, (await jobs.receive(group))[0]!, 'reject')
-  await cluster.ok('POST', `${letters.queue}/move-tasks`, {})
-  await jobs.wait(5000)
-  t.equal(await order(group), 'hnl')
-})
+await t.test(
+  'a job keeps its priority through an import and a retry in a dead letter queue that has none',
+  async (t) => {
+    const { cluster, jobs, order } = one
+    const letters = await cluster.createQueue(LETTERS)
+    const { id, queue, group } = await cluster.createQueue({ ...ON, ...LETTERS, dead_letter_queue_id: letters.id })
+    await jobs.send(queue, ...ONE_OF_EACH)
+    for (const _ of ONE_OF_EACH) await jobs.answer(group, (await jobs.receive(group))[0]!, 'reject')
+    await jobs.wait(5000)
+    const { lines } = await cluster.ok('POST', `${letters.queue}/messages/export`, {})
+    await cluster.ok('POST', `${letters.queue}/purge`)
+    await cluster.ok('POST', `${letters.queue}/messages/import`, lines)
+    for (const _ of ONE_OF_EACH) await jobs.answer(letters.group, (await jobs.receive(letters.group, 1))[0]!, 'reject')
+    await jobs.redrive(letters.group)
+    await cluster.ok('POST', `${letters.queue}/move-tasks`, { target_queue_id: id })
+    await jobs.wait(5000)
+    t.equal(await order(group), 'hnl')
+  },
+)
 
 await t.test('a schedule and an import keep the priority in a queue that has priorities', async (t) => {
   const { cluster, jobs, order, refusalOf } = one
@@ -269,25 +276,31 @@ await t.test('priorities are refused if the cluster has no room for their partit
   t.notOk((await cluster.ok('GET', queue)).priorities)
 })
 
-await t.test('partitions that cannot be placed hold up no other change of the queue', async (t) => {
+await t.test('priorities whose partitions cannot be placed after all are turned off again', async (t) => {
   const { cluster, jobs, leadersOf, refusalOf } = await start(3)
-  const { id, queue, topic } = await cluster.createQueue({})
+  const { queue, topic } = await cluster.createQueue({})
   await cluster.startNode(3, { 'cordoned.log.dirs': '*' })
   await jobs.wait(20_000)
   t.match(await refusalOf('PATCH', queue, ON), /^400 The queue cannot grow to 9 partitions: Unable to replicate/)
 
   // As if the node had been cordoned just after the check.
-  const { catalog } = cluster.nodes.services(1)
-  const { value, revision } = catalog.get(QUEUES, id)
-  const settings = { ...value.settings, hasPriorities: true }
-  const enabled = { ...value, settings, partitionsPerPriority: 3, version: value.version + 1 }
-  await cluster.complete(catalog.write([put(QUEUES, id, enabled, revision)]))
-  t.has(await cluster.ok('PATCH', queue, { description: 'changed' }), ON)
+  const { send } = LocalClient.prototype
+  let isChecked = false
+  t.capture(LocalClient.prototype, 'send', function (this: LocalClient, ...call) {
+    if (call[1] !== 'CreatePartitions' || isChecked) return send.apply(this, call)
+    isChecked = true
+    return Promise.resolve({ results: [] })
+  })
+  t.match(await refusalOf('PATCH', queue, { ...ON, description: 'changed' }), /^400 The queue cannot grow to 9/)
+  t.has(await cluster.ok('GET', queue), { description: 'changed', priorities: false })
+  t.match(
+    await refusalOf('POST', `${queue}/messages`, { messages: jobsOf('high') }),
+    /^400 The queue has no priorities/,
+  )
   await cluster.ok('POST', `${queue}/groups`, { groups: [{ name: 'b' }] })
   await jobs.send(queue, ...jobsOf('normal'))
   t.strictSame(await jobs.drain(`${queue}/groups/b`), ['normal'])
 
-  await cluster.ok('PATCH', queue, { priorities: false })
   await cluster.startNode(3)
   await jobs.wait(60_000)
   t.equal(leadersOf(topic).length, 3, 'turned off, they need no partitions')

@@ -6,7 +6,7 @@ import { BROKER, messageIdOf } from '../../../../broker/api/service-port.ts'
 import { hasCode } from '../../../../client/errors.ts'
 import type { ConsumedRecord, OutgoingRecord, RecordHeader } from '../../../../client/records/record.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import { ONLY_GROUP_HEADER, PRIORITY_HEADER } from '../../../../protocol/records/queue-headers.ts'
+import { ONLY_GROUP_HEADER, PRIORITY_HEADER, SENT_AT_HEADER } from '../../../../protocol/records/queue-headers.ts'
 import type { ProjectCaller } from '../../../caller.ts'
 import { clientFailure } from '../../../http/client-failure.ts'
 import { badRequest, DMS_ERROR } from '../../../http/failure.ts'
@@ -146,12 +146,13 @@ function withoutForeignGroup({ groups }: Queue, record: OutgoingRecord): Outgoin
 
 /**
  * The line may come from the dead letters, or from a queue with other partitions. A queue without priorities takes it
- * as a normal message, because its own export can have priorities: from an earlier time, or from dead letters.
+ * as a normal message, because its own export can have priorities from an earlier time. A message of a dead letter
+ * queue keeps its priority for its way back.
  */
 function placed(queue: Queue, placement: Placement, record: OutgoingRecord): OutgoingRecord {
   const { partition, key = null, headers = [] } = record
   if (!placement.hasAllPriorities) {
-    if (settingsOf(queue).hasPriorities) return record
+    if (settingsOf(queue).hasPriorities || headers.some((header) => header.key === SENT_AT_HEADER)) return record
     return { ...record, headers: headers.filter((header) => header.key !== PRIORITY_HEADER) }
   }
   const priority = priorityOf({ headers })

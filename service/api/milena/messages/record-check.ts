@@ -8,7 +8,12 @@ import type { OutgoingRecord } from '../../../../client/records/record.ts'
 import { BatchBuilder } from '../../../../protocol/records/builder.ts'
 import { encodeHeaders } from '../../../../protocol/records/headers.ts'
 import { RECORDS } from '../../../../protocol/records/layout.ts'
-import { DELAY_HEADER, DELIVER_AT_HEADER, PRIORITY_HEADER } from '../../../../protocol/records/queue-headers.ts'
+import {
+  DELAY_HEADER,
+  DELIVER_AT_HEADER,
+  PRIORITY_HEADER,
+  SENT_AT_HEADER,
+} from '../../../../protocol/records/queue-headers.ts'
 import { invalid } from '../../../errors.ts'
 import { headerText } from '../../../queues/message-format.ts'
 import { isDelayEnabled } from '../topics/describe.ts'
@@ -39,7 +44,8 @@ export async function recordCheckOf(services: ServicePort, kafka: KafkaClient, t
       return `only ${inletName(topic)} takes the headers ${DELAY_HEADER} and ${DELIVER_AT_HEADER}`
     }
     const priority = isQueueTopic(topic) ? headerText(headers, PRIORITY_HEADER) : undefined
-    const fault = priority === undefined ? null : priorityFault(config, priority)
+    const isDeadLetter = headerText(headers, SENT_AT_HEADER) !== undefined
+    const fault = priority === undefined ? null : priorityFault(config, priority, isDeadLetter)
     if (fault !== null) return fault
     if (timestamp === undefined || timestamp === NO_TIMESTAMP || config.messageTimestampType !== 'CreateTime')
       return null
