@@ -55,7 +55,8 @@ export class Authorities {
     })
     // The load may take long, and must not hold up the notifications of other groups.
     calls.serve(PermitsChanged, (of) => {
-      void partitions.open(of, of.partition).then((share) => typeof share === 'number' || share.limiter?.reportSoon())
+      const { partition, room } = of
+      void partitions.open(of, partition).then((share) => typeof share === 'number' || share.limiter?.onNotified(room))
       return {}
     })
     replicas.onLeaderChange((_topic, index) => index === 0 && this.#dropOutdated())
@@ -95,14 +96,12 @@ export class Authorities {
         memory: new PoolHolder(shares.memory),
         hasPredecessor: leaderEpoch > 0 || this.#hadAuthority.has(partition),
         partitionCount: () => metadata.image.topics.byId(topicId)?.partitions.length ?? 1,
-        placeOf: (index) => ({
-          leaderId: metadata.image.topics.byId(topicId)?.partitions[index]?.leader ?? -1,
-          priority: priorityOfPartition(partition.log.config, index),
-        }),
+        priorityOf: (index) => priorityOfPartition(partition.log.config, index),
         storeOf: (isByKey) => new StoredStarts(host.clock, shareState, storeKey(isByKey), leaderEpoch),
-        notify: (index) => {
+        notify: (index, room) => {
           if (this.#isClosed) return
-          void calls.toLeader(topic, index, PermitsChanged, { groupId, topicId, partition: index }, NOTIFY_TIMEOUT_MS)
+          const request = { groupId, topicId, partition: index, room }
+          void calls.toLeader(topic, index, PermitsChanged, request, NOTIFY_TIMEOUT_MS)
         },
         // The next report starts a new authority, which reads what was stored.
         onStoreFailed: (errorCode) => {

@@ -13,10 +13,11 @@ import type { Host, Timer } from '../../../host/host.ts'
 import type { PoolHolder } from '../../../host/memory/memory-pool.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { Rate } from '../../../protocol/group-limits.ts'
+import type { Priority } from '../../../protocol/priorities.ts'
 import { NO_KEY } from '../share/order/key-index.ts'
 import { type Answer, FULL_REPORT, type Pressure, type Report, refusal, VERDICT } from './calls.ts'
-import { LeaderTurns, type Place } from './leader-turns.ts'
 import type { Limits } from './limits.ts'
+import { PartitionTurns, WHOLE_GROUP } from './partition-turns.ts'
 import { RateLimit } from './rate-limit.ts'
 import type { Starts } from './start-window.ts'
 import type { StoredStarts } from './stored-starts.ts'
@@ -40,9 +41,9 @@ export interface AuthorityOptions {
   /** Another authority may have granted permits within the last period. */
   readonly hasPredecessor: boolean
   readonly partitionCount: () => number
-  readonly placeOf: (partition: number) => Place
+  readonly priorityOf: (partition: number) => Priority
   readonly storeOf: (isByKey: boolean) => StoredStarts
-  readonly notify: (partition: number) => void
+  readonly notify: (partition: number, room: number) => void
   readonly onStoreFailed: (errorCode: number) => void
 }
 
@@ -50,9 +51,11 @@ export interface AuthorityOptions {
 interface Permit {
   readonly ofGroup: Starts | undefined
   readonly ofKey: Starts | undefined
+  isRefunded: boolean
 }
 
 class Account {
+  readonly partition: number
   leaderEpoch = -1
   /** Of the last report. */
   sequence = -1
@@ -63,17 +66,22 @@ class Account {
   hasForeignGrant = false
   /** The count of locks and permits by key. */
   readonly held = new Map<number, number>()
-  /** A permit that was not used leaves a hole. */
-  readonly grants = new Map<number, (Permit | null)[]>()
+  /** The grants with a job that may be yet to start, and the others for as long as they can have refunds. */
+  readonly grants = new Map<number, Permit[]>()
+  readonly startedGrants = new Map<number, Permit[]>()
   waitsForRoom = false
   freedKeys: number[] = []
   notifiedAt = { sequence: -1, ms: Number.NEGATIVE_INFINITY }
+
+  constructor(partition: number) {
+    this.partition = partition
+  }
 }
 
 export class Authority {
   readonly #options: AuthorityOptions
   readonly #accounts = new Map<number, Account>()
-  readonly #turns: LeaderTurns
+  readonly #turns: PartitionTurns
   #limits: Limits
   #rate: RateLimit | null = null
   #keyRate: RateLimit | null = null
@@ -92,7 +100,7 @@ export class Authority {
 
   constructor(options: AuthorityOptions, limits: Limits) {
     this.#options = options
-    this.#turns = new LeaderTurns(options.placeOf)
+    this.#turns = new PartitionTurns(options.priorityOf)
     this.#limits = limits
     this.#waitsForPredecessor = options.hasPredecessor
     this.#applyLimits()
@@ -109,21 +117,25 @@ export class Authority {
     this.#opensAtMs = null
     for (const account of this.#accounts.values()) account.isCurrent = false
     this.#keyWaiters.clear()
+    this.#turns.clear()
     this.#applyLimits()
   }
 
   #applyLimits(): void {
-    const { host, storeOf } = this.#options
+    const { storeOf } = this.#options
     const follow = (limit: RateLimit | null, rate: Rate | null, isByKey: boolean) => {
       if (rate === null) return null
-      limit ??= new RateLimit(host.clock, rate, storeOf(isByKey))
+      limit ??= new RateLimit(rate, storeOf(isByKey))
       limit.window.rate = rate
       if (limit.needsLoad) void limit.load().then((errorCode) => this.#onStored(errorCode) && this.#advance())
       return limit
     }
     // A grant must not refer to a window that is gone.
     if (Boolean(this.#rate) > Boolean(this.#limits.rate) || Boolean(this.#keyRate) > Boolean(this.#limits.keyRate)) {
-      for (const account of this.#accounts.values()) this.#settleGrants(account, [])
+      for (const account of this.#accounts.values()) {
+        this.#settleGrants(account, [])
+        account.startedGrants.clear()
+      }
     }
     this.#rate = follow(this.#rate, this.#limits.rate, false)
     this.#keyRate = follow(this.#keyRate, this.#limits.keyRate, true)
@@ -131,17 +143,18 @@ export class Authority {
 
   /** The caller has checked that the report has these limits, and comes from no leader that is known to be replaced. */
   async receive(report: Report): Promise<Answer> {
-    const account = this.#accounts.getOrInsertComputed(report.partition, () => new Account())
+    const account = this.#accountOf(report.partition)
     if (!this.#book(account, report)) return refusal(ErrorCode.FENCED_LEADER_EPOCH)
-    this.#turns.onReport(report)
     this.#expire()
     // A key that is refused below must stay blocked, so these are the keys that were freed before.
     const { freedKeys } = account
     account.freedKeys = []
-    const verdicts = report.asks.flatMap((ask) => this.#grant(report.partition, account, ask))
-    if (verdicts.includes(VERDICT.GRANTED)) this.#turns.onGranted(report.partition)
+    const verdicts = report.asks.flatMap((ask) => this.#grant(account, ask, report.hasSessionAsk))
     const [room, isOpening] = [this.#roomFor(report.partition), !this.#isOpen]
     account.waitsForRoom = room === 0 && (report.hasDemand || verdicts.includes(VERDICT.GROUP_FULL))
+    if (!report.hasDemand && verdicts.length === 0) this.#turns.leave(WHOLE_GROUP, report.partition)
+    const isRefused = account.waitsForRoom && report.hasSessionAsk && verdicts.at(-1) !== VERDICT.GRANTED
+    if (isRefused) this.#turns.onRefused(WHOLE_GROUP, report.partition)
     if (account.waitsForRoom && !isOpening) this.#limitedAtMs = this.#now()
     this.#advance()
     if (verdicts.includes(VERDICT.GRANTED)) {
@@ -151,8 +164,13 @@ export class Authority {
     return { errorCode: ErrorCode.NONE, isOpening, room, verdicts, freedKeys }
   }
 
+  #accountOf(partition: number): Account {
+    return this.#accounts.getOrInsertComputed(partition, () => new Account(partition))
+  }
+
   /** False if the report was overtaken, or adds to one that has not arrived here. */
-  #book(account: Account, { leaderEpoch, sequence, follows, keys, unused, openGrants }: Report): boolean {
+  #book(account: Account, report: Report): boolean {
+    const { leaderEpoch, sequence, follows, keys, unused, openGrants } = report
     const isNewLeader = leaderEpoch > account.leaderEpoch
     if (!isNewLeader && (leaderEpoch < account.leaderEpoch || sequence <= account.sequence)) return false
     if (follows !== FULL_REPORT && (isNewLeader || !account.isCurrent || follows !== account.sequence)) return false
@@ -164,13 +182,12 @@ export class Authority {
     for (const key of keys) this.#hold(account, key, follows === FULL_REPORT ? 1 : -1)
     for (const [key, count] of before) this.#hold(account, key, -count)
     for (const { grantId, indexes } of unused) {
-      const permits = account.grants.get(grantId) ?? []
-      for (const index of indexes) {
-        this.#settle(permits[index], false)
-        permits[index] = null
-      }
+      const permits = account.grants.get(grantId) ?? account.startedGrants.get(grantId) ?? []
+      for (const index of indexes) this.#refund(permits[index])
     }
     this.#settleGrants(account, openGrants)
+    if (follows === FULL_REPORT) account.startedGrants.clear()
+    for (const id of report.endedGrants) account.startedGrants.delete(id)
     account.isCurrent = true
     account.hasForeignGrant = openGrants.some((id) => !account.grants.has(id))
     return true
@@ -184,43 +201,57 @@ export class Authority {
       if (count === 0) counts.delete(key)
       else counts.set(key, count)
     }
-    if (change < 0) this.#onEased(key)
+    if (change > 0) return
+    this.#turns.onEnded(key, account.partition)
+    this.#onEased(key)
   }
 
   /** The jobs of all grants but these have started by now, or never will. */
-  #settleGrants({ grants }: Account, openIds: readonly number[]): void {
-    const open = new Set(openIds)
+  #settleGrants({ grants, startedGrants }: Account, openIds: readonly number[]): void {
+    const [open, nowMs] = [new Set(openIds), this.#now()]
     for (const [id, permits] of grants) {
       if (open.has(id)) continue
-      for (const permit of permits) this.#settle(permit, true)
+      for (const { ofGroup, ofKey, isRefunded } of permits) {
+        if (ofGroup) this.#rate!.window.settle(ofGroup, isRefunded ? null : nowMs)
+        if (ofKey) this.#keyRate!.window.settle(ofKey, isRefunded ? null : nowMs)
+      }
       grants.delete(id)
+      startedGrants.set(id, permits)
     }
   }
 
-  #settle(permit: Permit | null | undefined, isUsed: boolean): void {
-    if (permit?.ofGroup) this.#rate!.settle(permit.ofGroup, isUsed)
-    if (!permit?.ofKey) return
-    this.#keyRate!.settle(permit.ofKey, isUsed)
-    if (!isUsed) this.#onEased(permit.ofKey.key)
+  #refund(permit: Permit | undefined): void {
+    if (permit === undefined || permit.isRefunded) return
+    permit.isRefunded = true
+    if (permit.ofGroup) this.#rate!.refund(permit.ofGroup)
+    if (!permit.ofKey) return
+    this.#keyRate!.refund(permit.ofKey)
+    this.#onEased(permit.ofKey.key)
   }
 
-  #grant(partition: number, account: Account, { grantId, keys }: Report['asks'][number]): number[] {
+  #grant(account: Account, { grantId, keys }: Report['asks'][number], hasSession: boolean): number[] {
     const { countsLocks, countsStarts } = this.#limits
-    const nowMs = this.#now()
+    const [{ partition }, turns, nowMs] = [account, this.#turns, this.#now()]
     let room = this.#roomFor(partition)
-    return keys.map((key) => {
+    const granted = new Set<number>()
+    const verdicts = keys.map((key) => {
       if (room === 0) return VERDICT.GROUP_FULL
-      if (!this.#hasRoom(key)) {
+      if (!this.#hasRoom(key) || turns.mustWait(key, partition)) {
         this.#keyWaiters.getOrInsertComputed(key, () => new Set()).add(partition)
+        if (hasSession) turns.onRefused(key, partition)
         return VERDICT.KEY_FULL
       }
       room--
+      granted.add(key)
       if (countsLocks) this.#hold(account, key, 1)
       if (!countsStarts) return VERDICT.GRANTED
-      const permit = { ofGroup: this.#rate?.take(NO_KEY, nowMs), ofKey: this.#keyRate?.take(key, nowMs) }
-      account.grants.getOrInsertComputed(grantId, () => []).push(permit)
+      const [ofGroup, ofKey] = [this.#rate?.take(NO_KEY, nowMs), this.#keyRate?.take(key, nowMs)]
+      account.grants.getOrInsertComputed(grantId, () => []).push({ ofGroup, ofKey, isRefunded: false })
       return VERDICT.GRANTED
     })
+    if (granted.size > 0) turns.onGranted(WHOLE_GROUP, partition)
+    for (const key of granted) if (turns.onGranted(key, partition)) this.#onEased(key)
+    return verdicts
   }
 
   /** The permits that the limits of the whole group have left. */
@@ -234,7 +265,7 @@ export class Authority {
   }
 
   #roomFor(partition: number): number {
-    return this.#turns.mustWait(partition) ? 0 : this.#room()
+    return this.#turns.mustWait(WHOLE_GROUP, partition) ? 0 : this.#room()
   }
 
   #hasRoom(key: number): boolean {
@@ -243,8 +274,10 @@ export class Authority {
   }
 
   #onEased(key: number): void {
+    const hasRoom = this.#hasRoom(key)
+    this.#turns.follow(key, hasRoom, this.#now())
     const partitions = this.#keyWaiters.get(key)
-    if (partitions === undefined || !this.#hasRoom(key)) return
+    if (partitions === undefined || !hasRoom) return
     this.#keyWaiters.delete(key)
     for (const partition of partitions) this.#accounts.get(partition)!.freedKeys.push(key)
   }
@@ -259,20 +292,20 @@ export class Authority {
     if (this.#isOpen) this.#waitsForPredecessor = false
     this.#rate?.expire(this.#now(), () => {})
     this.#keyRate?.expire(this.#now(), (key) => this.#onEased(key))
-    this.#turns.follow(this.#room() > 0, this.#now())
+    this.#turns.follow(WHOLE_GROUP, this.#room() > 0, this.#now())
+    this.#turns.expire(this.#now(), (key) => this.#onEased(key))
   }
 
   /** Tells the partitions of what they wait for, asks for the reports that are missing, and sets the timer. */
   #advance(): void {
     if (this.#isClosed) return
     this.#expire()
-    const [nowMs, hasRoom] = [this.#now(), this.#room() > 0]
+    const nowMs = this.#now()
     const isAwaited = this.#keyWaiters.size > 0 || this.#accounts.values().some((account) => account.waitsForRoom)
     for (const [partition, account] of this.#accounts) {
       const holdsAny = account.held.size + account.grants.size > 0 || account.hasForeignGrant
       const isOverdue = holdsAny && nowMs - account.heardAtMs >= MAX_SILENCE_MS
-      const hasNews =
-        account.freedKeys.length > 0 || (account.waitsForRoom && hasRoom && !this.#turns.mustWait(partition))
+      const hasNews = account.freedKeys.length > 0 || (account.waitsForRoom && this.#roomFor(partition) > 0)
       if (hasNews || (isOverdue && isAwaited)) this.#notify(partition)
     }
     for (const partition of this.#opensAtMs === null ? this.#missingPartitions() : []) {
@@ -282,7 +315,7 @@ export class Authority {
     const opensAtMs = this.#opensAtMs !== null && this.#opensAtMs > nowMs ? [this.#opensAtMs] : []
     const atMs = Math.min(
       ...opensAtMs,
-      this.#turns.keptUntilMs,
+      this.#turns.nextExpiryMs,
       ...this.#rates.map(({ window }) => window.nextExpiryMs),
     )
     if (atMs >= this.#timerAtMs) return
@@ -296,11 +329,11 @@ export class Authority {
 
   /** A notification may be lost. The heartbeats of the partitions that wait make the authority repeat it. */
   #notify(partition: number): void {
-    const account = this.#accounts.getOrInsertComputed(partition, () => new Account())
+    const account = this.#accountOf(partition)
     const nowMs = this.#now()
     if (account.notifiedAt.sequence === account.sequence && nowMs - account.notifiedAt.ms < NOTIFY_AGAIN_MS) return
     account.notifiedAt = { sequence: account.sequence, ms: nowMs }
-    this.#options.notify(partition)
+    this.#options.notify(partition, this.#roomFor(partition))
   }
 
   #missingPartitions(): number[] {
@@ -319,7 +352,7 @@ export class Authority {
     this.#isClosed = true
     this.#timer?.cancel()
     this.#options.memory.close()
-    for (const [partition, { waitsForRoom }] of this.#accounts) if (waitsForRoom) this.#options.notify(partition)
+    for (const [partition, { waitsForRoom }] of this.#accounts) if (waitsForRoom) this.#options.notify(partition, 0)
   }
 
   get #rates(): RateLimit[] {

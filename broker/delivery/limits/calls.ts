@@ -25,6 +25,8 @@ const report = {
   keys: array(float64()),
   /** The grants with a job that may not have started yet. The jobs of all others have. */
   openGrants: array(float64()),
+  /** The grants that can have no more refunds. After a full report only the open ones can. */
+  endedGrants: array(float64()),
   /** The permits that have started no job, by their places in their grants. */
   unused: array({ grantId: float64(), indexes: array(int32()) }),
   /** Each asks for one permit per key, to be added to its grant. */
@@ -32,7 +34,7 @@ const report = {
   /** More records wait than the asks are for. As after GROUP_FULL, PermitsChanged follows once there is room. */
   hasDemand: bool(),
   /** One of the asks is for a share consumer. */
-  hasSessionAsk: bool({ tag: 0 }),
+  hasSessionAsk: bool(),
 }
 export type Report = Body<typeof report>
 
@@ -62,7 +64,12 @@ export const refusal = (errorCode: number): Answer => ({
 export const ReportPermits = privateCall('ReportPermits', V0, report, answer)
 
 /** Asks a partition's leader for a report, because the authority has news for it or needs its news. */
-export const PermitsChanged = privateCall('PermitsChanged', V0, { ...subscription, partition: int32() }, {})
+export const PermitsChanged = privateCall(
+  'PermitsChanged',
+  V0,
+  { ...subscription, partition: int32(), room: answer.room },
+  {},
+)
 
 const pressure = {
   /** Jobs have lately waited for a limit of the whole group. */

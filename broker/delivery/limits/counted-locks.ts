@@ -16,7 +16,7 @@ const RETRY_GRACE_MS = 1000
 
 interface CountedLock {
   key: number
-  /** null once the job is known to have started. */
+  /** null once the start is confirmed or refunded. */
   grant: Grant | null
 }
 
@@ -60,18 +60,18 @@ export class CountedLocks implements LockWatcher {
   }
 
   /** The lock's job has started, or never will. Returns its grant, unless that was known before. */
-  closeGrant(offset: number): Grant | null {
+  closeGrant(offset: number, isConfirmed = true): Grant | null {
     const lock = this.#locks.get(offset)
     if (!lock?.grant) return null
     const { grant } = lock
     lock.grant = null
-    grant.permits.onStarted()
+    grant.permits.onSettled(isConfirmed)
     return grant
   }
 
   onUnlocked(first: number, last: number): void {
     for (let offset = first; offset <= last; offset++) {
-      this.closeGrant(offset)
+      this.closeGrant(offset, false)
       const lock = this.#locks.get(offset)
       if (this.#locks.delete(offset)) this.#onEnded(lock!.key)
     }

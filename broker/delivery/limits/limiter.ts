@@ -64,6 +64,7 @@ export class Limiter implements PermitOwner, KeyBlocking {
   #reservedCount = 0
   #asks: Ask[] = []
   #endedKeys: number[] = []
+  #endedGrants: number[] = []
   #unused: Report['unused'] = []
   #follows = FULL_REPORT
   #room = 0
@@ -119,13 +120,14 @@ export class Limiter implements PermitOwner, KeyBlocking {
     const permits = new Permits(this.#link.nextId(), this, this.#host, orders.current, proposer, hasSession)
     const wanted = () => Math.min(Math.min(maxCount, MAX_PERMITS) - permits.count, this.#waitingCount())
     if (proposer !== null && wanted() <= 0) this.#dropEnded(proposer)
-    // The order must not pass over records for which the group has no room, because it would count them as served.
-    if (this.#room < wanted() || wanted() <= 0) {
+    // A fair order must not propose records for which the group has no room, because it would count them as served.
+    const room = () => (proposer === null && this.#room > 0 ? MAX_PERMITS : this.#room)
+    if (room() < wanted() || wanted() <= 0) {
       await this.#ask(permits, [])
       await this.#opening?.ended
     }
     for (let round = 0; round < MAX_ROUNDS && !this.#isClosed; round++) {
-      const count = Math.max(0, Math.min(wanted(), this.#room))
+      const count = Math.max(0, Math.min(wanted(), room()))
       const proposals = proposer?.propose(count, permits.count === 0) ?? Array(count).fill(ANY_RECORD)
       if (proposals.length === 0 || !(await this.#ask(permits, proposals))) break
     }
@@ -142,6 +144,9 @@ export class Limiter implements PermitOwner, KeyBlocking {
     if (nowMs < this.#droppedAtMs + HEARTBEAT_MS) return
     this.#droppedAtMs = nowMs
     order.dropEnded()
+    if (this.blockedKeys.size === 0 || !order.isExhausted || this.#share.orders?.lookAhead?.isComplete) return
+    const error = `the look-ahead of the group ${this.#share.key.groupId} is full, so later messages of all keys wait`
+    this.#host.failures?.repeated('looking past keys at their limits', error, 0, this.#share.partition.topic)
   }
 
   #ask(permits: Permits, proposals: readonly Proposal[]): Promise<boolean> {
@@ -164,7 +169,7 @@ export class Limiter implements PermitOwner, KeyBlocking {
     this.#locks.closeGrant(offset)
   }
 
-  /** Refunds the start of a locked record whose job will not run. The authority ignores one that it has counted. */
+  /** Refunds the start of a locked record whose job will not run. */
   refund(offset: number): void {
     const grant = this.#locks.closeGrant(offset)
     if (grant === null || !this.limits.countsStarts) return
@@ -189,8 +194,11 @@ export class Limiter implements PermitOwner, KeyBlocking {
     proposer?.withdraw(proposals)
   }
 
-  onAllStarted(permits: Permits): void {
-    if (this.#open.delete(permits) && this.limits.countsStarts) this.reportSoon()
+  onAllStarted(permits: Permits, isEnded: boolean): void {
+    const wasOpen = this.#open.delete(permits)
+    if (!this.limits.countsStarts || permits.count === 0) return
+    if (isEnded) this.#endedGrants.push(permits.id)
+    if (isEnded || wasOpen) this.reportSoon()
   }
 
   #onEnded(key: number): void {
@@ -200,6 +208,15 @@ export class Limiter implements PermitOwner, KeyBlocking {
   }
 
   // Reporting
+
+  /** The fetches that wait for room need not wait for the report too. */
+  onNotified(room: number): void {
+    this.reportSoon()
+    if (room === 0 || !this.isThrottled) return
+    this.#room = room
+    this.isThrottled = false
+    this.#share.wake()
+  }
 
   reportSoon(): void {
     this.#isReportDue = true
@@ -247,6 +264,7 @@ export class Limiter implements PermitOwner, KeyBlocking {
       signature,
       keys: isFull ? [...this.#locks.keys(), ...open.flatMap(({ keysLeft }) => keysLeft)] : endedKeys,
       openGrants: countsStarts ? open.map(({ id }) => id) : [],
+      endedGrants: this.#endedGrants.splice(0),
       unused,
       asks: asks.map(({ permits, proposals }) => ({ grantId: permits.id, keys: proposals.map(({ key }) => key) })),
       hasDemand: this.#waitingCount() > 0,

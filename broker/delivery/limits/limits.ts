@@ -10,6 +10,8 @@ export interface Limits {
   readonly concurrency: number
   readonly keyConcurrency: number
   readonly countsStarts: boolean
+  /** The time that a job is allowed for the way from its leader to its start, unless its worker confirms that. */
+  readonly marginMs: number
   readonly countsLocks: boolean
   /**
    * The records are chosen by their keys. So are those of any FIFO group, which gets one record of a key at a time: a
@@ -19,6 +21,10 @@ export interface Limits {
   /** Equal for equal limits. */
   readonly signature: string
 }
+
+/** Of the shortest period. */
+const MARGIN_SHARE = 1 / 25
+const MAX_MARGIN_MS = 1000
 
 /** null for a group without limits. */
 export function limitsOf(own: ReadonlyMap<string, string>, isFifo: boolean): Limits | null {
@@ -30,12 +36,15 @@ export function limitsOf(own: ReadonlyMap<string, string>, isFifo: boolean): Lim
     return typeof rate === 'string' ? null : rate
   }
   const countOf = (name: LimitName) => Number(text(name)) || Number.POSITIVE_INFINITY
+  const [rate, keyRate] = [rateOf('rate'), rateOf('key_rate')]
+  const periodMs = Math.min(...[rate, keyRate].flatMap((one) => one?.periodMs ?? []))
   return {
-    rate: rateOf('rate'),
-    keyRate: rateOf('key_rate'),
+    rate,
+    keyRate,
     concurrency: countOf('concurrency'),
     keyConcurrency: countOf('key_concurrency'),
     countsStarts: text('rate') + text('key_rate') !== '',
+    marginMs: Math.min(Math.ceil(periodMs * MARGIN_SHARE), MAX_MARGIN_MS),
     countsLocks: text('concurrency') + text('key_concurrency') !== '',
     isByKey: isFifo || text('key_rate') + text('key_concurrency') !== '',
     signature: [...texts, isFifo].join(),

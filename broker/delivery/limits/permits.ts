@@ -1,8 +1,10 @@
 // The permits that one fetch has got for one partition, as the order in which it acquires. In a group that is limited
 // by key, each permit is for one record. Otherwise the group's own order chooses the records.
 //
-//   granted ──acquire──▶ locked ──close──▶ … ──onSent──▶ every job has started, as far as the leader can know
+//   granted ──acquire──▶ locked ──close──▶ … ──onSent──▶ … ──confirmed, or the time is up──▶ started
 //      └──────close───▶ given back
+//
+// A start can be refunded for as long as its record is locked and its worker has not confirmed it.
 
 import type { Host, Timer } from '../../../host/host.ts'
 import type { Acquisition } from '../share/in-flight/acquisition.ts'
@@ -26,7 +28,8 @@ export interface PermitOwner {
   readonly limits: Limits
   onLocked(offset: number, permit: Permit, permits: Permits): void
   onUnused(permits: Permits, unused: readonly Permit[]): void
-  onAllStarted(permits: Permits): void
+  /** Its jobs have started, or never will. With `isEnded`, none of them can be refunded any more. */
+  onAllStarted(permits: Permits, isEnded: boolean): void
 }
 
 export class Permits implements RecordOrder {
@@ -45,7 +48,10 @@ export class Permits implements RecordOrder {
   readonly #order: RecordOrder
   /** Ascending, if they are for certain records. */
   #left: Permit[] = []
-  #unstartedCount = 0
+  /** The records whose starts are neither confirmed nor refunded, and those of them that are still locked. */
+  #unconfirmedCount = 0
+  #refundableCount = 0
+  #isTimeUp = false
   #isClosed = false
   #timer: Timer | null = null
 
@@ -112,7 +118,8 @@ export class Permits implements RecordOrder {
     for (const { firstOffset, lastOffset } of locked.acquired) {
       for (let offset = firstOffset; offset <= lastOffset && at < left.length; offset++) {
         while (proposer !== null && left[at]!.offset < offset) passed.push(left[at++]!)
-        this.#unstartedCount++
+        this.#unconfirmedCount++
+        this.#refundableCount++
         owner.onLocked(offset, left[at++]!, this)
       }
     }
@@ -127,20 +134,31 @@ export class Permits implements RecordOrder {
     if (this.#isClosed) return
     this.#isClosed = true
     this.owner.onUnused(this, this.#left.splice(0))
-    if (this.#unstartedCount === 0) this.owner.onAllStarted(this)
+    this.#waitForStarts(SEND_LIMIT_MS + START_LIMIT_MS)
   }
 
   /** The response is leaving. A worker that confirms starts does so with a renewal or with the job's outcome. */
   onSent(confirmsStarts: boolean): void {
-    if (this.#unstartedCount === 0) return
-    if (!confirmsStarts || !this.owner.limits.countsStarts) this.owner.onAllStarted(this)
-    else this.#timer = this.#host.timers.after(START_LIMIT_MS, () => this.owner.onAllStarted(this))
+    if (this.#timer !== null) this.#waitForStarts(confirmsStarts ? START_LIMIT_MS : this.owner.limits.marginMs)
   }
 
-  /** Called once for each record that was locked. */
-  onStarted(): void {
-    if (--this.#unstartedCount > 0 || !this.#isClosed) return
+  /** Called once for each locked record. A lock that has merely ended does not tell when its job starts. */
+  onSettled(isConfirmed: boolean): void {
+    this.#refundableCount--
+    if (isConfirmed) this.#unconfirmedCount--
+    if (this.#isClosed && (this.#unconfirmedCount === 0 || this.#isTimeUp)) this.#onAllStarted()
+  }
+
+  #waitForStarts(limitMs: number): void {
     this.#timer?.cancel()
-    this.owner.onAllStarted(this)
+    if (this.#unconfirmedCount === 0 || !this.owner.limits.countsStarts) this.#onAllStarted()
+    else this.#timer = this.#host.timers.after(limitMs, () => this.#onAllStarted())
+  }
+
+  #onAllStarted(): void {
+    this.#timer?.cancel()
+    this.#timer = null
+    this.#isTimeUp = true
+    this.owner.onAllStarted(this, this.#refundableCount === 0)
   }
 }

@@ -1,7 +1,6 @@
 // One rate limit at its authority: the window, and how a successor learns of the starts in it. A long window is stored
 // before each grant. A short one is not worth that fsync, so a successor waits until it has passed.
 
-import type { Clock } from '../../../host/host.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { Rate } from '../../../protocol/group-limits.ts'
 import { type Starts, StartWindow } from './start-window.ts'
@@ -11,14 +10,12 @@ const MAX_UNSTORED_PERIOD_MS = 1000
 
 export class RateLimit {
   readonly window: StartWindow
-  readonly #clock: Clock
   readonly #store: StoredStarts
   #loading: Promise<number> | null = null
   #isLoaded = false
 
-  constructor(clock: Clock, rate: Rate, store: StoredStarts) {
+  constructor(rate: Rate, store: StoredStarts) {
     this.window = new StartWindow(rate)
-    this.#clock = clock
     this.#store = store
   }
 
@@ -28,7 +25,7 @@ export class RateLimit {
 
   /** How long a successor must wait before its first grant. */
   get successorWaitMs(): number {
-    return this.#isStored ? 0 : this.window.lengthMs
+    return this.#isStored ? 0 : this.window.rate.periodMs
   }
 
   get needsLoad(): boolean {
@@ -55,9 +52,8 @@ export class RateLimit {
   }
 
   /** A refund is stored with the next grant. Until then a successor would count it as a start. */
-  settle(starts: Starts, isUsed: boolean): void {
-    this.window.settle(starts, isUsed ? this.#clock.monotonic() : null)
-    if (!isUsed && starts.id >= 0) this.#store.onChanged(starts)
+  refund(starts: Starts): void {
+    if (this.window.refund(starts) && starts.id >= 0) this.#store.onChanged(starts)
   }
 
   /** Calls `onEased` with each key that has got room. */

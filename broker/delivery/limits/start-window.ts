@@ -1,7 +1,7 @@
 // Counts the starts of each key in a sliding window. A permit counts from its grant until a period after the authority
 // has learned that its job has started, so the time that a delivery takes cannot bring two starts closer together.
 //
-//   granted          started   reported                    period + margin
+//   granted          started   reported                         period
 //      ├────────────────┼─────────┼──────────────────────────────────────────────┤  the permit is free again
 //
 // The starts of a key that are granted at about the same time share an entry, so a high limit takes no more memory than
@@ -12,9 +12,6 @@ import type { Rate } from '../../../protocol/group-limits.ts'
 
 /** An entry takes starts for this share of a period. */
 const ENTRY_SHARE = 1 / 50
-/** For the way from the leader to the worker, and on to the service that the limit protects. */
-const MARGIN_SHARE = 1 / 25
-const MAX_MARGIN_MS = 1000
 
 export class Starts {
   readonly key: number
@@ -50,14 +47,9 @@ export class StartWindow {
     this.rate = rate
   }
 
-  get lengthMs(): number {
-    const { periodMs } = this.rate
-    return periodMs + Math.min(periodMs * MARGIN_SHARE, MAX_MARGIN_MS)
-  }
-
   /** Infinity if no entry will expire. */
   get nextExpiryMs(): number {
-    return (this.#expiring.first?.lastStartMs ?? Number.POSITIVE_INFINITY) + this.lengthMs
+    return (this.#expiring.first?.lastStartMs ?? Number.POSITIVE_INFINITY) + this.rate.periodMs
   }
 
   roomOf(key: number): number {
@@ -76,11 +68,17 @@ export class StartWindow {
     return starts
   }
 
-  /** The permit's job has started no later than `startedMs`. With null it was not used. */
+  /** The permit's job has started no later than `startedMs`. With null it was refunded. */
   settle(starts: Starts, startedMs: number | null): void {
-    if (startedMs === null) this.#count(starts, -1)
-    else starts.lastStartMs = startedMs
+    starts.lastStartMs = startedMs ?? starts.lastStartMs
     if (--starts.openCount === 0) this.#expiring.add(starts)
+  }
+
+  /** Before or after `settle`. False if the entry has expired. */
+  refund(starts: Starts): boolean {
+    if (starts.count === 0) return false
+    this.#count(starts, -1)
+    return true
   }
 
   /** Adds an entry of an earlier authority. */

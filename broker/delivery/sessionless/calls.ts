@@ -82,7 +82,9 @@ export const acquireError = (errorCode: number): AcquireResponse => ({
 })
 export const AcquireRecords = privateCall('AcquireRecords', V0, acquireRequest, acquireResponse)
 
-export const RecordsAvailable = privateCall('RecordsAvailable', V0, { ...subscription, brokerId: int32() }, {})
+/** Release 0.8 does not name the partition. */
+const notification = { ...subscription, brokerId: int32(), partition: int32({ tag: 0, default: -1 }) }
+export const RecordsAvailable = privateCall('RecordsAvailable', V0, notification, {})
 
 const claimRequest = {
   ...subscription,

@@ -34,7 +34,7 @@ import type { LeaderContext } from './leader-context.ts'
 import { move } from './move.ts'
 import { oldestWaiting } from './oldest-waiting.ts'
 import { ReceiveOrder } from './receive-order.ts'
-import { Receivers } from './receivers.ts'
+import { EmptyPartitions, Receivers } from './receivers.ts'
 import { SessionlessPartitions } from './sessionless-partitions.ts'
 import { settle } from './settle.ts'
 import { Settler } from './settler.ts'
@@ -76,7 +76,7 @@ export class SessionlessDelivery {
     const { host, calls, nodeId, shares } = options
     const leaderOf = (of: Subscription, partition: number) => this.#leaderOf(of, partition)
     this.#settler = new Settler({ host, calls, leaderOf, isClosed: () => this.#isClosed })
-    const notify = (brokerId: number, of: Subscription) => {
+    const notify = (brokerId: number, of: Subscription & { partition: number }) => {
       if (!this.#isClosed) void calls.toBroker(brokerId, call.RecordsAvailable, { ...of, brokerId: nodeId })
     }
     this.partitions = new SessionlessPartitions({ ...options, notify })
@@ -101,7 +101,7 @@ export class SessionlessDelivery {
     calls.serve(call.DescribeKeys, (request) => describeKeys(context, request, request.partition))
     calls.serve(call.ListSubscribers, ({ groupId }) => ({ ids: shares.loadedSubscribers(groupId) }))
     calls.serve(call.RecordsAvailable, (request) => {
-      this.#receivers.get(keyOf(request))?.notify(request.brokerId)
+      this.#receivers.get(keyOf(request))?.notify(request.brokerId, request.partition)
       return {}
     })
     calls.serve(call.ReloadShareState, ({ groupId, topicId, partitions }) => {
@@ -143,10 +143,16 @@ export class SessionlessDelivery {
     const isOver = () => this.#isClosed || options.signal?.aborted === true
     const mayRepeat = () => !isOver() && !this.#topic(of)?.partitions.some(({ leader }) => leader === NO_LEADER)
     const endMs = clock.monotonic() + options.waitMs
+    let empty: EmptyPartitions | null = null
     for (let firstId = NO_LEADER; ; firstId = receivers.notifierId) {
       const { version } = receivers
-      if (this.#topic(of) === undefined) return UNKNOWN_TOPIC
-      const ask = () => this.#acquireAnywhere(of, options, firstId)
+      const ask = async () => {
+        const [topic, nowMs] = [this.#topic(of), clock.monotonic()]
+        if (topic === undefined) return UNKNOWN_TOPIC
+        const isCurrent = empty?.topic === topic && nowMs < Math.min(empty.sinceMs + RECHECK_MS, endMs)
+        if (empty === null || !isCurrent) empty = new EmptyPartitions(receivers, topic, nowMs)
+        return await this.#acquireAnywhere(of, options, firstId, empty)
+      }
       const acquired = await acrossLeaderChange(host, mayRepeat, ask, COORDINATOR_CHANGE_MS)
       const leftMs = endMs - clock.monotonic()
       if (acquired.records.length > 0 || FINAL.has(acquired.errorCode) || leftMs <= 0 || isOver()) return acquired
@@ -157,9 +163,13 @@ export class SessionlessDelivery {
     }
   }
 
-  async #acquireAnywhere(of: Subscription, options: ReceiveOptions, firstId: number): Promise<Acquired> {
-    const topic = this.#topic(of)
-    if (topic === undefined) return UNKNOWN_TOPIC
+  async #acquireAnywhere(
+    of: Subscription,
+    options: ReceiveOptions,
+    firstId: number,
+    empty: EmptyPartitions,
+  ): Promise<Acquired> {
+    const { topic, receivers } = empty
     const { calls, config, metadata, nodeId } = this.#options
     const { maxRecords, maxPayloadSize, lockDurationMs } = options
     const asked = {
@@ -183,7 +193,9 @@ export class SessionlessDelivery {
       asked.ignoresPause ? null : config.logConfigFor(topic.name),
       firstId,
     )
-    for (const [brokerId, partitions] of plan.calls) {
+    for (const [brokerId, led] of plan.calls) {
+      const [partitions, { version }] = [led.filter((index) => !empty.has(index)), receivers]
+      if (partitions.length === 0) continue
       const request = { groupId: of.groupId, topicId: of.topicId, partitions, ...asked }
       const acquired = (await calls.toBroker(brokerId, call.AcquireRecords, request, CALL_TIMEOUT_MS)) ?? UNAVAILABLE
       if (acquired.records.length > 0) {
@@ -193,6 +205,7 @@ export class SessionlessDelivery {
       errorCode ||= acquired.errorCode
       isLimited ||= acquired.isLimited
       if (acquired.isThrottled) break
+      if (acquired.errorCode === ErrorCode.NONE && !acquired.isLimited) empty.add(partitions, version)
     }
     if (isLimited) plan.onLimited()
     else plan.onEnded?.(null)

@@ -18,7 +18,7 @@ export interface SessionlessPartitionsOptions {
   readonly host: Host
   readonly replicas: ReplicaManager
   readonly shares: SharePartitions
-  readonly notify: (brokerId: number, subscription: Subscription) => void
+  readonly notify: (brokerId: number, subscription: Subscription & { partition: number }) => void
 }
 
 export class SessionlessPartitions {
@@ -130,8 +130,8 @@ class SessionlessPartition implements PartitionWatcher, ShareWaiter {
     this.#watchers.clear()
     this.#wasThrottled = false
     this.#share.partition.unwatch(this)
-    const { groupId, topicId } = this.#share.key
-    for (const brokerId of watchers) this.#options.notify(brokerId, { groupId, topicId })
+    const { groupId, topicId, partition } = this.#share.key
+    for (const brokerId of watchers) this.#options.notify(brokerId, { groupId, topicId, partition })
   }
 
   #onIdleTimer(): void {

@@ -75,9 +75,9 @@ export async function settle(
       memberId = holderId
     }
     const { acknowledged, relocked } = changesOf(changes, share)
+    if (!entry.isUnstarted && memberId === entry.memberId) share.limiter?.onStarted(offset)
     if (status === 'renew') {
       share.records.renew(offset, context.host.clock.monotonic() + renewalMs)
-      if (!entry.isUnstarted) share.limiter?.onStarted(offset)
       if (entry.progress !== '') context.progress.report(share, offset, memberId, entry.progress)
       relocked.push({ at, entry })
       return OUTCOME.CONFIRMED

@@ -122,6 +122,20 @@ export class ShareFetchTarget implements PartitionWatcher, ShareWaiter {
     this.errorCode = typeof share === 'number' ? share : ErrorCode.NONE
   }
 
+  get offsets(): number[] {
+    return this.acquired.flatMap(({ firstOffset, lastOffset }) =>
+      Array.from({ length: lastOffset - firstOffset + 1 }, (_, at) => firstOffset + at),
+    )
+  }
+
+  /** The records are not sent after all. Those of a limited group must not keep their permits. */
+  drop(memberId: string): void {
+    if (this.permits !== null && this.acquired.length > 0) this.share!.giveBack(memberId, this.offsets)
+    releaseAll(this.records)
+    this.records = NO_RECORDS
+    this.acquired = NOTHING
+  }
+
   onProgress(): void {
     this.fetch?.tryAgain()
   }
@@ -215,9 +229,9 @@ export class ShareFetch extends Deadline {
 
   /** The connection has closed, so there is no response. Acquired records are released with the session. */
   cancel(): void {
+    for (const target of this.#targets) if (!this.#isDone || target.permits !== null) target.drop(this.#limits.memberId)
     if (this.#isDone) return
     this.#end()
-    this.#drop()
     for (const { permits } of this.#targets) permits?.close()
     // A read under way holds its memory until it ends.
     if (!this.#isTrying) this.release()
@@ -226,10 +240,20 @@ export class ShareFetch extends Deadline {
   /** Returns the reserved memory. Called just before the response is sent, which is accounted for separately. */
   release(): void {
     this.#giveBack(this.#granted)
-    for (const { permits } of this.#targets) {
-      permits?.close()
-      if (this.#limits.sessionless === undefined) permits?.onSent(false)
+    for (const target of this.#targets) {
+      target.permits?.close()
+      if (target.permits === null || this.#limits.sessionless !== undefined) continue
+      if (!this.#isStillPermitted(target)) target.drop(this.#limits.memberId)
+      target.permits.onSent(false)
+      target.permits = null
     }
+  }
+
+  /** A response can wait long for writes, and meanwhile other jobs may have got the places of its records. */
+  #isStillPermitted({ share, permits, acquired }: ShareFetchTarget): boolean {
+    const isHeld = ({ firstOffset }: AcquiredRecords) =>
+      share!.records?.isHeldBy(this.#limits.memberId, firstOffset, this.#now())
+    return !permits!.isLate && acquired.every(isHeld)
   }
 
   #giveBack(size: number): void {
@@ -292,7 +316,8 @@ export class ShareFetch extends Deadline {
         const hasSession = this.#limits.sessionless === undefined
         return this.#continueAfter(limiter.request(maxRecords - this.#acquiredCount, hasSession), (permits) => {
           target.permits = permits
-          if (permits.isRefused) this.throttledTopicId = target.topicId
+          // The room may be kept for another partition of a share consumer (../limits/partition-turns.ts).
+          if (permits.isRefused && !hasSession) this.throttledTopicId = target.topicId
         })
       }
       share.requestFlush()
@@ -470,7 +495,7 @@ export class ShareFetch extends Deadline {
     const hasMore = this.#targets.some(({ emptyReads }) => emptyReads >= MAX_EMPTY_READS)
     if (this.#acquiredCount > 0 || hasError || hasMore || this.#isTimeUp) {
       this.#end()
-      const unsaved = this.#limits.sessionless === undefined ? this.#targets.filter(isUnconfirmed) : []
+      const unsaved = this.#limits.sessionless === undefined ? this.#targets.filter(hasCountedLocks) : []
       if (unsaved.length === 0) this.#done()
       else void Promise.all(unsaved.map((target) => this.#saveLocks(target))).then(this.#done)
     } else if (this.#isStale) this.tryAgain()
@@ -479,14 +504,8 @@ export class ShareFetch extends Deadline {
 
   /** The next leader counts only the locks that were stored. Those without a session are stored by their caller. */
   async #saveLocks(target: ShareFetchTarget): Promise<void> {
-    const offsets = target.acquired.flatMap(({ firstOffset, lastOffset }) =>
-      Array.from({ length: lastOffset - firstOffset + 1 }, (_, at) => firstOffset + at),
-    )
-    if ((await target.share!.saveLocks(offsets)) === ErrorCode.NONE && !target.permits!.isLate) return
-    target.share!.giveBack(this.#limits.memberId, offsets)
-    releaseAll(target.records)
-    target.records = NO_RECORDS
-    target.acquired = NOTHING
+    if ((await target.share!.saveLocks(target.offsets)) === ErrorCode.NONE) return
+    target.drop(this.#limits.memberId)
     target.errorCode = ErrorCode.NOT_LEADER_OR_FOLLOWER
   }
 
@@ -511,18 +530,10 @@ export class ShareFetch extends Deadline {
       target.share?.partition.unwatch(target)
     }
   }
-
-  #drop(): void {
-    for (const target of this.#targets) {
-      releaseAll(target.records)
-      target.records = NO_RECORDS
-    }
-  }
 }
 
-/** The records cannot be sent as they are: their locks count, or their permits are too old. */
-const isUnconfirmed = ({ acquired, permits }: ShareFetchTarget): boolean =>
-  acquired.length > 0 && permits !== null && (permits.owner.limits.countsLocks || permits.isLate)
+const hasCountedLocks = ({ acquired, permits }: ShareFetchTarget): boolean =>
+  acquired.length > 0 && permits?.owner.limits.countsLocks === true
 
 /** Only the first read of a response returns a batch that is larger than the read. */
 function minReadSize(order: RecordOrder, isFirst: boolean): number {

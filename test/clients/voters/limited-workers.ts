@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
-import { Queue } from 'milena/jobs'
+import { type ConnectionOptions, Queue } from 'milena/jobs'
 import { Child } from '../../harness/child.ts'
 import { until } from '../../harness/until.ts'
 import { verifyLimits } from '../../sim/queues/limits.ts'
@@ -17,14 +17,18 @@ const BACKLOG = 10_000
 const MIN_URGENT_SHARE = 0.75
 const PROGRAM = join(import.meta.dirname, 'limited-worker-process.ts')
 
+type Disturbance = (goesOn: () => Promise<unknown>, processes: Child[]) => Promise<void>
+
 export function workersUnderLimit(site: Site) {
   const { inSync, serve } = jobsSite(site)
   let variables = {}
+  let connection: ConnectionOptions
 
-  /** Resolves to the attempts of the jobs that have started during `disturb`. */
-  async function underLoad(disturb: (goesOn: () => Promise<unknown>, processes: Child[]) => Promise<void>) {
+  /** Resolves to the jobs that have started during `disturb`, in that order. */
+  async function work(queueName: string, jobMs: number, disturb: Disturbance) {
     const processes = IDS.map(
-      () => new Child(process.execPath, ['--conditions=milena-source', PROGRAM, 'mail'], { env: variables }),
+      () =>
+        new Child(process.execPath, ['--conditions=milena-source', PROGRAM, queueName, `${jobMs}`], { env: variables }),
     )
     const printed = () => processes.flatMap(({ lines }) => lines.filter((line) => line.startsWith('started ')))
     const goesOn = (count = printed().length + 40) => until('more jobs start', () => printed().length >= count, WAIT)
@@ -35,32 +39,57 @@ export function workersUnderLimit(site: Site) {
     } finally {
       await Promise.all(processes.map((one) => one.stop('SIGTERM')))
     }
-    const starts = printed().map((line) => line.split(' '))
-    const times = starts.map(([, micros]) => Number(micros) / 1000).sort((a, b) => a - b)
+    const starts = printed().map((line) => {
+      const [, micros, priority, attempt] = line.split(' ')
+      return { atMs: Number(micros) / 1000, priority: priority!, attempt: Number(attempt) }
+    })
+    return starts.sort((a, b) => a.atMs - b.atMs)
+  }
+
+  /** Resolves to the attempts of the jobs. */
+  async function underLoad(disturb: Disturbance) {
+    const starts = await work('mail', 50, disturb)
+    const times = starts.map(({ atMs }) => atMs)
     verifyLimits(
       times.map((atMs) => ({ key: '', askedAtMs: atMs, receivedAtMs: atMs, endMs: atMs })),
       LIMITS,
     )
-    const { high = [], normal = [], low = [] } = Object.groupBy(starts, ([, , priority]) => priority!)
+    const { high = [], normal = [], low = [] } = Object.groupBy(starts, ({ priority }) => priority)
     const gaps = times.slice(10).map((atMs, at) => Math.round(atMs - times[at]!))
     const shown = `${high.length} high, ${normal.length} normal and ${low.length} low`
     const sorted = gaps.toSorted((a, b) => a - b)
     const spans = `${sorted[0]} ms at least, ${sorted[gaps.length >> 1]} in the median, ${sorted.at(-1)} at most`
-    process.stdout.write(`# ${shown}; eleven starts took ${spans}\n`)
+    process.stdout.write(`# ${shown}; eleven starts took ${spans}; ${usageOf(times, 100)}\n`)
     assert.ok(high.length >= MIN_URGENT_SHARE * starts.length && normal.length > low.length, shown)
-    return starts.map(([, , , attempt]) => Number(attempt))
+    return starts.map(({ attempt }) => attempt)
   }
 
   return {
     async 'three voters serve a queue with a limit and priorities'() {
-      const { connection, env } = await serve()
-      variables = env
+      const served = await serve()
+      connection = served.connection
+      variables = served.env
       await using queue = new Queue('mail', { connection })
       await queue.create({ priorities: true })
       await queue.setLimits(LIMITS)
       for (const priority of ['low', 'normal', 'high'] as const) {
         await Promise.all(Array.from({ length: BACKLOG }, (_, at) => queue.send(at, { priority, key: `${at}` })))
       }
+    },
+
+    async 'without faults, the workers keep a rate and a concurrency'() {
+      await underLoad(undisturbed(2))
+      await using queue = new Queue('reports', { connection })
+      await queue.create({ priorities: true })
+      await queue.setLimits({ concurrency: 4 })
+      await Promise.all(Array.from({ length: 1000 }, (_, at) => queue.send(at, { priority: 'low', key: `${at}` })))
+      const times = (await work('reports', 100, undisturbed(12))).map(({ atMs }) => atMs)
+      // A timer may fire a little early.
+      verifyLimits(
+        times.map((atMs) => ({ key: '', askedAtMs: atMs, receivedAtMs: atMs, endMs: atMs + 90 })),
+        { concurrency: 4 },
+      )
+      process.stdout.write(`# four jobs of 100 ms at once; ${usageOf(times, 25)}\n`)
     },
 
     async 'the limit and the order hold through a rolling restart, and waiting costs no attempt'() {
@@ -90,4 +119,16 @@ export function workersUnderLimit(site: Site) {
       })
     },
   }
+}
+
+const undisturbed =
+  (roundCount: number): Disturbance =>
+  async (goesOn) => {
+    for (let round = 0; round < roundCount; round++) await goesOn()
+  }
+
+/** Under the limit, a job could start every `intervalMs`. The processes begin during the first 40 starts. */
+function usageOf(times: readonly number[], intervalMs: number): string {
+  const count = Math.floor((times.length - 41) / 20) * 20
+  return `${Math.round((100 * count * intervalMs) / (times[40 + count]! - times[40]!))} % of the limit was used`
 }

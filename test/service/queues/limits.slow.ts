@@ -2,6 +2,7 @@
 // faults.
 
 import t from 'tap'
+import { MAX_RANGES } from '../../../broker/delivery/share/order/key-index.ts'
 import { SharePartition } from '../../../broker/delivery/share/share-partition.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
@@ -83,11 +84,13 @@ async function start(nodeCount: number) {
       const { topics } = cluster.nodes.services(1).metadata.image
       const { id: topicId, partitions } = topics.byName(topic)!
       const members: ShareMember[] = []
+      const clients = []
       for (const [index, { leader }] of partitions.entries()) {
-        members.push(new ShareMember(await cluster.nodes.connect(leader), id, `m${index}`))
+        clients.push(await cluster.nodes.connect(leader))
+        members.push(new ShareMember(clients[index]!, id, `m${index}`))
         members[index]!.assigned = [{ topicId, partitions: [index] }]
       }
-      return { members, topicId, leaderCount: new Set(partitions.map(({ leader }) => leader)).size }
+      return { members, clients, topicId, leaderCount: new Set(partitions.map(({ leader }) => leader)).size }
     },
     async refusalOf(method: string, path: string, body: unknown) {
       const response = await cluster.call(method, path, body)
@@ -122,6 +125,19 @@ for (const [place, isSpread] of [
   }
 }
 
+await t.test('short jobs of the lowest priority use a concurrency to 90 %', async (t) => {
+  for (const concurrency of [1, 4]) {
+    for (const isSpread of [false, true]) {
+      const { queue, group } = await three.limited({ concurrency }, { priorities: true })
+      await three.jobs.send(queue, ...jobsOf('a', 250, isSpread, { priority: 'low' }))
+      const runs = await three.work(group, { jobMs: 100, durationMs: 5000, workerCount: 8 })
+      verifyLimits(runs, { concurrency })
+      const share = ((runs.length - concurrency) * 100) / concurrency / (runs.at(-1)!.askedAtMs - runs[0]!.askedAtMs)
+      t.ok(share >= 0.9, `${share}`)
+    }
+  }
+})
+
 await t.test('a key at its limit holds up no other, however long its backlog', async (t) => {
   const { queue, group } = await one.limited({ key_rate: '2/h' }, { partition_count: 1 })
   for (let count = 0; count < 10; count++) await one.jobs.send(queue, ...jobsOf('a', 500, false))
@@ -133,6 +149,26 @@ await t.test('a key at its limit holds up no other, however long its backlog', a
   t.strictSame(bodies((await one.cluster.complete(waiting)).body), ['c'])
   t.has((await one.cluster.ok('GET', `${queue}/groups`)).groups[0], { limited: false, limited_keys: 3 })
   t.ok((await one.cluster.metrics()).some((line) => /^milena_queue_limited_keys\{.*\} 3$/.test(line)))
+})
+
+await t.test('keys at their limits that fill the look-ahead are reported as a problem', async (t) => {
+  const { cluster, jobs, limited, takeAll } = await start(1)
+  const { queue, group } = await limited({ key_rate: '1/h' }, { partition_count: 1 })
+  const findings = async () => {
+    t.strictSame(await cluster.receive(group, 'time_wait=45'), [])
+    const { problems } = await cluster.ok('GET', '/problems')
+    return problems
+      .flatMap(({ findings }) => findings)
+      .filter(({ part }) => part === 'looking past keys at their limits')
+  }
+  const alternating = Array.from({ length: 500 }, (_, at) => ({ body: 1, key: `${at % 2}` }))
+  for (let count = 500; count < MAX_RANGES; count += 500) await jobs.send(queue, ...alternating)
+  await jobs.send(queue, ...jobsOf('c', 1))
+  t.equal((await takeAll(group)).length, 3)
+  t.strictSame(await findings(), [])
+  for (let count = 0; count < 6; count++) await jobs.send(queue, ...alternating)
+  await jobs.send(queue, ...jobsOf('d', 1))
+  t.equal((await findings()).length, 1)
 })
 
 await t.test('a receive that waits for a limit makes about one call per second', async (t) => {
@@ -259,9 +295,9 @@ await t.test('a start counts from its confirmation, if the worker offers one', a
   t.has(job, { confirm_start: true })
   await one.jobs.wait(3000)
   await one.cluster.ack(group, [job!], ['renew'])
-  await one.jobs.wait(800)
+  await one.jobs.wait(950)
   t.equal((await one.take(group)).length, 0)
-  await one.jobs.wait(300)
+  await one.jobs.wait(50)
   t.equal((await one.cluster.receive(group, 'confirms_start=true')).length, 1)
   await one.jobs.wait(6200)
   t.equal((await one.take(group)).length, 1, 'a worker that has died holds the permit for a while only')
@@ -344,15 +380,18 @@ await t.test("a share consumer's renewal counts after a restart", async (t) => {
   t.equal((await takeAll(group)).length, 0)
 })
 
-await t.test('the share consumers at all leaders get permits by priority, and then in turn', async (t) => {
-  for (const priorities of [true, false]) {
-    for (const limits of [{ rate: '1/s' }, { concurrency: 1 }]) {
-      const { cluster, jobs } = three
-      const { queue } = await three.limited(limits, { priorities, partition_count: priorities ? 1 : 3 })
+await t.test('share consumers get the permits of a group or key by priority, and then in turn', async (t) => {
+  for (const [{ cluster, jobs, limited, shareMembers }, priorities] of [
+    [three, true],
+    [three, false],
+    [one, true],
+  ] as const) {
+    for (const limits of [{ rate: '1/s' }, { concurrency: 1 }, { key_rate: '1/s' }, { key_concurrency: 1 }]) {
+      const { queue } = await limited(limits, { priorities, partition_count: priorities ? 1 : 3 })
       const levels = priorities ? ['normal', 'high', 'low'] : [undefined]
       await jobs.send(queue, ...levels.flatMap((priority) => jobsOf('a', 150, true, { priority })))
-      const { members, topicId, leaderCount } = await three.shareMembers(queue)
-      t.equal(leaderCount, 3)
+      const { members, topicId, leaderCount } = await shareMembers(queue)
+      t.equal(leaderCount, cluster === three.cluster ? 3 : 1)
       const { timers } = cluster.nodes.simulation.node('workers').host
       const served: number[] = []
       const consume = async (member: ShareMember) => {
@@ -366,8 +405,34 @@ await t.test('the share consumers at all leaders get permits by priority, and th
       }
       await cluster.complete(Promise.all(members.map(consume)))
       const counts = [0, 1, 2].map((partition) => served.filter((one) => one === partition).length)
-      t.ok(priorities ? counts[1]! >= 24 && counts[0]! > 0 : Math.min(...counts) >= 8, `${counts}`)
+      const isInOrder = priorities ? counts[1]! >= 24 && counts[0]! > 0 : Math.min(...counts) >= 8
+      t.ok(isInOrder, `${JSON.stringify(limits)}: ${counts}`)
     }
+  }
+})
+
+await t.test('a share consumer at all partitions gets urgent jobs first, and others too', async (t) => {
+  for (const limits of [{ concurrency: 1 }, { key_concurrency: 1 }]) {
+    const { queue } = await one.limited(limits, { priorities: true })
+    await one.jobs.send(queue, ...['low', 'high'].flatMap((body) => jobsOf('a', 100, true, { body, priority: body })))
+    const { members, topicId } = await one.shareMembers(queue)
+    const { simulation } = one.cluster.nodes
+    const startMs = simulation.nowMs
+    const served: string[] = []
+    const consume = async (member: ShareMember) => {
+      member.assigned = [{ topicId, partitions: [...members.keys()] }]
+      while (served.length < 50) {
+        for (const { partition, offset, value } of (await member.fetch()).records) {
+          served.push(value)
+          await sleep(simulation.node('workers').host.timers, 200)
+          await member.acknowledge(topicId, partition, [batch(offset, offset, ACCEPT)])
+        }
+      }
+    }
+    await one.cluster.complete(Promise.all(members.slice(0, 2).map(consume)))
+    const lowCount = served.filter((value) => value === '"low"').length
+    t.ok(lowCount > 0 && lowCount <= 7, `${lowCount} of ${served.length}`)
+    t.ok((served.length * 200) / (simulation.nowMs - startMs) >= 0.9, `${simulation.nowMs - startMs} ms`)
   }
 })
 
@@ -384,6 +449,56 @@ await t.test('a renewal before the start is no start, and a release before it is
     message: [{ handler, status: 'release', started: false }],
   })
   t.equal((await take(group)).length, 1)
+})
+
+await t.test('a job that has not started is refunded for as long as it is locked', async (t) => {
+  for (const limits of [{ rate: '1/d' }, { key_rate: '1/d' }]) {
+    const { queue, group } = await one.limited(limits)
+    await one.jobs.send(queue, ...jobsOf('a', 2))
+    for (const confirms of [true, false]) {
+      const [{ handler }] = await one.cluster.receive(group, `confirms_start=${confirms}&time_wait=3`)
+      await one.jobs.wait(20_000)
+      const message = [{ handler, status: 'release', started: false }]
+      await one.cluster.ok('POST', `${group}/ack`, { independent: true, message })
+    }
+    t.equal((await one.takeAll(group)).length, 1)
+  }
+})
+
+await t.test('the end of a lock is no start, because its worker may renew it and start then', async (t) => {
+  const { queue, group } = await one.limited({ rate: '1/s' })
+  await one.jobs.send(queue, ...jobsOf('a', 2))
+  t.equal((await one.cluster.receive(group, 'confirms_start=true&lock_seconds=1&time_wait=3')).length, 1)
+  await one.jobs.wait(4500)
+  t.strictSame(await one.take(group), [])
+})
+
+await t.test('a ShareFetch that waits for its acknowledgements sends no job late, and uses no start', async (t) => {
+  const { cluster, jobs, limited, shareMembers, takeAll } = one
+  const { timers } = cluster.nodes.simulation.node('workers').host
+  for (const [limits, delayMs, isClosed] of [
+    [{ rate: '2/d' }, 6000, false],
+    [{ concurrency: 2 }, 31_000, false],
+    [{ rate: '2/d' }, 1000, true],
+  ] as const) {
+    const { queue, group } = await limited(limits, { partition_count: 1, ack_wait: 30 })
+    await jobs.send(queue, ...jobsOf('a', 2))
+    const { members, clients, topicId } = await shareMembers(queue)
+    const [{ offset }] = (await cluster.complete(members[0]!.fetch({ maxRecords: 1 }))).records
+    const { acknowledge: original } = SharePartition.prototype
+    const slow = t.capture(SharePartition.prototype, 'acknowledge', function (memberId, batches, done) {
+      original.call(this, memberId, batches, (...result) => timers.after(delayMs, () => done(...result)))
+    })
+    const partitions = [{ partitionIndex: 0, acknowledgementBatches: [batch(offset, offset, ACCEPT)] }]
+    const fetched = members[0]!.fetch({ acknowledge: [{ topicId, partitions }] })
+    if (isClosed) {
+      timers.after(500, () => clients[0]!.close())
+      await t.rejects(cluster.complete(fetched), /closed/)
+    } else t.strictSame((await cluster.complete(fetched)).records, [])
+    slow.restore()
+    await jobs.wait(2000)
+    t.has(await takeAll(group), [{ delivery_count: 1 }])
+  }
 })
 
 await t.test('a delivery whose write fails or is slow is given back, and uses no start', async (t) => {

@@ -4,7 +4,6 @@
 // until they are durable and, at the end of a session, until the member's records are released. An acknowledged
 // partition is in the response even if nothing was fetched from it.
 
-import { releaseAll } from '../../../../host/memory/slab.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { FINAL_EPOCH, INITIAL_EPOCH } from '../../../data/fetch/session-epochs.ts'
 import { byPriority } from '../../../delivery/share/order/fetch-priorities.ts'
@@ -102,8 +101,8 @@ function serve(
   let reading: ShareFetch | null = null
   const response = () => {
     if (acknowledged === null || fetched === null) return
+    const targets = authorizer.changeCount === changeCount ? fetched : withoutRevoked(access, session, fetched)
     reading?.release()
-    const targets = authorizer.changeCount === changeCount ? fetched : withoutRevoked(access, session.groupId, fetched)
     const responses = acknowledged
     const end = () => sendResponse(services, request, call, session, targets, responses)
     if (isFinal) shares.sessions.close(session, end)
@@ -157,11 +156,15 @@ function serve(
 /**
  * For a fetch that has waited while the ACLs changed. Records that it acquired in vain return when their locks expire.
  */
-function withoutRevoked(access: Access, groupId: string, targets: readonly ShareFetchTarget[]): ShareFetchTarget[] {
-  const isMember = access.check('read', 'group', groupId)
+function withoutRevoked(
+  access: Access,
+  session: ShareSession,
+  targets: readonly ShareFetchTarget[],
+): ShareFetchTarget[] {
+  const isMember = access.check('read', 'group', session.groupId)
   return targets.map((target) => {
     if (isMember && checkTopic(access, 'read', '', target.topicId)) return target
-    releaseAll(target.records)
+    target.drop(session.memberId)
     return new ShareFetchTarget(target.topicId, target.index, TOPIC_DENIED)
   })
 }
