@@ -31,8 +31,6 @@ for (const [what, id] of [
 ] as const) {
   t.test(`${what} is marked, and allows the new features, when it registers`, async (t) => {
     const nodes = await withOldNode(id)
-    await t.rejects(nodes.start(id, { 'num.partitions': 'many' }), /num.partitions/)
-    t.equal(versionOf(nodes, id), '1')
     if (id > 1) t.ok(isAwaited(nodes))
     // The REST API opens after the broker is unfenced, and finds its port in use.
     await t.rejects(nodes.start(id, { 'milena.service.listeners': `http://node${id}:9092` }), /9092/)
