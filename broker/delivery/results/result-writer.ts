@@ -29,6 +29,7 @@ export interface ResultWriterParts {
 interface Ids {
   readonly id: string
   readonly resultId: string
+  readonly timestamp: number
 }
 
 /** What the results of one partition need before their locks are judged, after which nothing may be awaited. */
@@ -44,6 +45,7 @@ export interface StoredResult {
   readonly offset: number
   /** The job's. */
   readonly id: string
+  readonly timestamp: number
   readonly value: Uint8Array
 }
 
@@ -85,7 +87,7 @@ export class ResultWriter {
       const stored = readStoredId(headers)
       const place = { partition: index, offset, timestamp }
       const id = stored ? textOf(stored) : readDerivedId(topic, place, headers)
-      return [offset, { id, resultId: stored ? id : resultIdAt(place) }] as const
+      return [offset, { id, resultId: stored ? id : resultIdAt(place), timestamp }] as const
     })
     return new Map(ids)
   }
@@ -100,7 +102,7 @@ export class ResultWriter {
     for (const { offset, result: value } of successes) {
       const own = ids.get(offset)
       if (value === null || own === undefined) continue
-      results.set(offset, { offset, id: own.id, value })
+      results.set(offset, { offset, id: own.id, timestamp: own.timestamp, value })
       records.push(resultRecord(own.resultId, value))
     }
     const copy = { ...target, batch: buildBatch({ records }), isOversized: true }

@@ -401,6 +401,18 @@ await t.test('a wait for a recent job makes no search, and a later one reads few
   }
 })
 
+await t.test('a wait does not end with the result of a later record that has the id of its job', async (t) => {
+  const { cluster, jobs, ack, beginWait } = await start(1)
+  const { queue, group, topic } = await cluster.createQueue({})
+  const [id] = await jobs.send(queue, { body: 1, delay_time: HOUR_MS })
+  await jobs.wait(1000)
+  const twin = { ...PLAIN, headers: [{ key: 'dms.id', value: Buffer.from(id!) }] }
+  await cluster.complete(cluster.nodes.services(1).producer.send(topic, 0, [twin]))
+  const [{ handler }] = await jobs.receive(group, 1)
+  t.equal((await ack(group, [{ handler, status: 'success', result: 'twin' }])).body.success, 1)
+  await t.resolves(beginWait(group, id!))
+})
+
 await t.test('only those who may consume from the group see its results and progress', async (t) => {
   const { cluster, jobs, finish, beginWait } = await start(1, {
     'authorizer.class.name': STANDARD_AUTHORIZER,
