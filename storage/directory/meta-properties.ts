@@ -8,8 +8,8 @@
 //   version=1
 //   cluster.id=OExQfSewS4ukr3oz6vrcTg
 //
-// Once this release has formatted a directory or registered with it, its version has a leading zero. Kafka reads the version as a
-// number, and still opens the directory. Release 0.8 compares the text, and refuses it before it opens any log.
+// Once this release has formatted a directory or registered with it, its version has a leading zero. Kafka reads that
+// as a number, and still opens the directory. Release 0.8 compares the text, and refuses it before it opens any log.
 
 import type { Disk } from '../../host/disk.ts'
 import type { Host, Random } from '../../host/host.ts'

@@ -1,7 +1,7 @@
 // Three voters of the latest release are replaced by the current code one after the other, as the manual says. Four
 // client libraries and two queues are under load throughout, and the service's data is checked at every step. The
 // nodes' files say nothing about replication, so the upgrade must also bring the safe defaults.
-// The new features are refused until the last node has served, and the release cannot come back after that.
+// The new features are refused until the last node has registered, and the release cannot come back after that.
 // With --jobs, two more queues use renewals, retry delays, keys and de-duplication ids, and the cluster has backups.
 //
 //   node --conditions=milena-source test/release/rolling.ts [--seed N] [--jobs]
@@ -94,11 +94,11 @@ async function assertNoStart(node: MilenaNode, reason: RegExp): Promise<void> {
   node.unexpectedEnds.pop()
 }
 
-/** The REST API opens last, when the broker is registered and unfenced. */
+/** The port for clients is bound before the directories are marked. */
 async function failUpgrade(index: number): Promise<void> {
   down.add(addresses[index]!)
   await nodes[index]!.kill('SIGTERM')
-  const port = firstPort + 6 + index
+  const port = firstPort + index
   const squatter = createServer((socket) => socket.destroy()).listen(port, '127.0.0.1')
   await assertNoStart(newNodes[index]!, new RegExp(`${port}`)).finally(() => squatter[Symbol.asyncDispose]())
   await nodes[index]!.start()
