@@ -3,7 +3,7 @@
 //   password ─PBKDF2(salt, iterations)─► salted password ─┬─HMAC "Client Key"─► client key ─hash─► stored key
 //                                                         └─HMAC "Server Key"─► server key
 
-import { createHash, createHmac, pbkdf2, pbkdf2Sync, timingSafeEqual } from 'node:crypto'
+import { createHash, createHmac, hash as digestOnce, pbkdf2, pbkdf2Sync, timingSafeEqual } from 'node:crypto'
 import type { Host } from '../../../host/host.ts'
 
 export interface ScramHash {
@@ -75,6 +75,6 @@ export function saltPassword(
 
 /** Compares digests, so that the time depends neither on where the values differ nor on whether their lengths do. */
 export function isSameSecret(a: Uint8Array | string, b: Uint8Array | string): boolean {
-  const digest = (value: Uint8Array | string) => createHash('sha256').update(value).digest()
+  const digest = (value: Uint8Array | string) => digestOnce('sha256', value, 'buffer')
   return timingSafeEqual(digest(a), digest(b))
 }
