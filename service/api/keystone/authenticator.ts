@@ -33,7 +33,8 @@ export interface ScopedUser {
 export interface Credentials {
   /** Both for the audit log. */
   readonly mechanism: string
-  readonly accessKey: string | null
+  /** Not a getter, which V8 would keep in the old generation, and with it all objects of the request. */
+  accessKey(): string | null
   /** Rejects with ApiFailure. The result returns the user as it is then, or null if the credentials have ended. */
   verify(): Promise<() => ScopedUser | null>
   ended(): ApiFailure
@@ -90,9 +91,7 @@ export class Authenticator implements Authentication {
       return this.accept(request, isSufficient, {
         mechanism: 'access key',
         // Any other text may be a secret in the wrong place, which must not reach the audit log.
-        get accessKey() {
-          return catalog.get(ACCESS_KEYS, plain.id) === undefined ? null : plain.id
-        },
+        accessKey: () => (catalog.get(ACCESS_KEYS, plain.id) === undefined ? null : plain.id),
         // The secret does not cover the body, which is therefore read only once the caller is known.
         verify: () => this.byAccessKey(claim, async () => NO_BODY),
         ended: wrongKey,
@@ -102,7 +101,7 @@ export class Authenticator implements Authentication {
     const signature = token ? null : parseAuthorization(authorization ?? '')
     return this.accept(request, isSufficient, {
       mechanism: token ? 'token' : 'signature',
-      accessKey: signature?.accessKey ?? null,
+      accessKey: () => signature?.accessKey ?? null,
       verify: () => (token ? this.#byToken(token) : this.#bySignature(signature, request, scope, readBody)),
       ended: () => (token ? invalid('The token is no longer valid.') : wrongSignature()),
       isAuditedIn,
@@ -122,7 +121,7 @@ export class Authenticator implements Authentication {
     await this.#identity.ready()
     const audited = (error: unknown): unknown => {
       if (error instanceof ApiFailure && error.status === 401) {
-        auditFailedLogin(this.#identity.services, request, credentials.mechanism, credentials.accessKey, error)
+        auditFailedLogin(this.#identity.services, request, credentials.mechanism, credentials.accessKey(), error)
       }
       return error
     }

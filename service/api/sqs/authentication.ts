@@ -40,7 +40,7 @@ export function signatureV4(identity: Identity): Authentication {
         authenticator.byAccessKey(signedRequest(request, authorization, identity.services.host.clock.now()), readBody)
       return authenticator.accept(request, isSufficient, {
         mechanism: 'signature',
-        accessKey: authorization?.accessKey ?? null,
+        accessKey: () => authorization?.accessKey ?? null,
         verify,
         ended: unknownKey,
         isAuditedIn: () => true,
