@@ -5,12 +5,9 @@ import { runCase } from './every-message.ts'
 import { LATE_MESSAGE_MUTATIONS } from './mutations.ts'
 import { SCENARIOS } from './scenarios.ts'
 
-/** Another seed may not send the same messages. */
-const SEED = 1
-
 t.setTimeout(300_000)
 
-for (const [rule, { caseName }] of Object.entries(LATE_MESSAGE_MUTATIONS)) {
+for (const [rule, { caseName, seed }] of Object.entries(LATE_MESSAGE_MUTATIONS)) {
   const scenario = SCENARIOS.find(({ name }) => caseName.startsWith(`${name}:`))!
-  await t.test(rule, (t) => t.resolves(runCase(scenario, caseName, SEED)))
+  await t.test(rule, (t) => t.resolves(runCase(scenario, caseName, seed)))
 }

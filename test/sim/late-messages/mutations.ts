@@ -6,9 +6,10 @@ const ISR = 'broker/replication/leader/isr.ts'
 const PRODUCER_STATE = 'storage/producers/producer-state.ts'
 const STATE_HANDLERS = 'broker/api/handlers/share/share-state.ts'
 
-function guard(caseName: string, file: string, original: string, broken: string) {
+/** Another seed may not send the case's message. */
+function guard(caseName: string, file: string, original: string, broken: string, seed = 1) {
   const test = 'test/sim/late-messages/every-message.test.ts'
-  return { caseName, file, original, broken, test, workloads: [], faults: [] }
+  return { caseName, seed, file, original, broken, test, workloads: [], faults: [] }
 }
 
 export const LATE_MESSAGE_MUTATIONS = {
@@ -17,6 +18,7 @@ export const LATE_MESSAGE_MUTATIONS = {
     'broker/replication/follower/durable-reports.ts',
     'partition?.leaderEpoch !== leaderEpoch',
     'partition === undefined',
+    2,
   ),
   "late: a leader forgets its followers' offsets in a new epoch": guard(
     'records:bounced:amid:none',
