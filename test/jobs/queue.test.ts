@@ -65,7 +65,7 @@ t.test('concurrent sends share requests, within the limits of one, and keep thei
   const counts = []
   const urls = await newProxy(({ body }) => counts.push(JSON.parse(body).messages.length) && 'pass')
   const queue = through(created, { urls, timeoutMs: 60_000 })
-  const bodies = [...Array(600).keys(), ...['é', 'è', 'ê'].map((letter) => letter.repeat(100_000))]
+  const bodies = [...Array(600).keys(), ...['é', 'è', 'ê'].map((letter) => letter.repeat(200_000))]
   t.equal(new Set(await Promise.all(bodies.map((body) => queue.send(body)))).size, bodies.length)
   t.strictSame(counts, [500, 101, 1, 1])
   const received = await rest(`/${queue.name}/groups/default/messages?max_msgs=500`)
