@@ -66,12 +66,12 @@ export async function whenFree(signal: AbortSignal): Promise<void> {
   while (isReserved() && !signal.aborted) await sleep(APART_CHECK_MS)
 }
 
-/** Resolves once no other job is exposed, or the signal has fired. The process must not be reserved. */
-export async function reserve(job: Held, signal: AbortSignal): Promise<void> {
+/** Resolves once no other job is exposed, at `endMs`, or if the signal fires. The process must not be reserved. */
+export async function reserve(job: Held, endMs: number, signal: AbortSignal): Promise<void> {
   suspect = job
   for (const participant of participants) participant.stopWaiting()
   const mustWait = () => suspect === job && [...participants].some((one) => one.isExposed(job))
-  while (!signal.aborted && mustWait()) await sleep(APART_CHECK_MS)
+  while (!signal.aborted && nowMs() < endMs && mustWait()) await sleep(APART_CHECK_MS)
 }
 
 /** The job's outcome is reported. */

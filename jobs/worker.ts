@@ -60,6 +60,7 @@ const APART_CRASH_COUNT = 2
 const MAX_CRASH_COUNT = 5
 /** A rate limit waits 5 s for the confirmation of a start, and may have begun to as soon as the worker asked. */
 const MAX_START_WAIT_MS = 5000
+const MAX_RATE_LIMITED_APART_WAIT_MS = MAX_START_WAIT_MS - 1000
 const EVENTS = ['completed', 'failed', 'error', 'newListener', 'removeListener']
 const SUCCESS: Outcome = { status: 'success' }
 const RELEASE: Outcome = { status: 'release' }
@@ -262,7 +263,9 @@ export class Worker<Body = unknown> extends EventEmitter<WorkerEvents<Body>> {
     for (const lock of locks.splice(keptCount)) void this.#end(lock, RELEASE)
     if (suspectAt === 0 && keptCount > 0) {
       this.#receiveLimit = 1
-      return void turns.reserve(locks[0]!, this.#closing.signal).then(() => this.#runInOrder(locks))
+      // A job that misses its start is released, and would have to wait for other jobs again.
+      const endMs = locks[0]!.isRateLimited ? askedAtMs + MAX_RATE_LIMITED_APART_WAIT_MS : Number.POSITIVE_INFINITY
+      return void turns.reserve(locks[0]!, endMs, this.#closing.signal).then(() => this.#runInOrder(locks))
     }
     const sequences = new Map<unknown, Lock<Body>[]>()
     for (const lock of locks) {
@@ -292,8 +295,7 @@ export class Worker<Body = unknown> extends EventEmitter<WorkerEvents<Body>> {
     if (!lock.isHeld || this.#closing.signal.aborted) return RELEASE
     // Other workers get jobs until the pause is confirmed, but this one knows of it.
     if (this.#pause.requested !== null) return this.#pause.requested.then(() => RELEASE)
-    // A job that runs apart has had to wait for all others, and would have to again.
-    if (lock.isRateLimited && nowMs() - lock.askedAtMs > MAX_START_WAIT_MS && !turns.isReserved()) return RELEASE
+    if (lock.isRateLimited && nowMs() - lock.askedAtMs > MAX_START_WAIT_MS) return RELEASE
     if (lock.isRateLimited) this.#confirmations.add(lock)
     lock.startedAtMs = nowMs()
     try {

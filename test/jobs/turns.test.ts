@@ -118,6 +118,24 @@ t.test('a job that hangs with others behind it does not stop the process once a 
   t.equal(printed, 'suspect')
 })
 
+t.test(
+  'under a rate limit, a job that may have crashed a worker does not wait for others beyond its start',
+  async (t) => {
+    const [limited, other] = [await newQueue({ max_attempts: 3 }), await newQueue()]
+    await Promise.all([limited.send('suspect'), other.send('long')])
+    await abandon(limited, 1)
+    await limited.setLimits({ rate: '10/s' })
+    const [started, finished] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+    newWorker(t, other, () => {
+      started.resolve()
+      return finished.promise
+    })
+    await started.promise
+    const [job] = await once(newWorker(t, limited, () => finished.resolve()).worker, 'completed')
+    t.has(job, { body: 'suspect', attempt: 2 })
+  },
+)
+
 t.test('jobs run together after failures with an outcome, and after one crash with attempts to spare', async (t) => {
   const queue = await newQueue({ max_attempts: 10 })
   await sendAll(queue, [1, 2])

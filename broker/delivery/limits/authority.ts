@@ -18,6 +18,7 @@ import { NO_KEY } from '../share/order/key-index.ts'
 import { type Answer, FULL_REPORT, type Pressure, type Report, refusal, VERDICT } from './calls.ts'
 import type { Limits } from './limits.ts'
 import { PartitionTurns, WHOLE_GROUP } from './partition-turns.ts'
+import { START_LIMIT_MS } from './permits.ts'
 import { RateLimit } from './rate-limit.ts'
 import type { Starts } from './start-window.ts'
 import type { StoredStarts } from './stored-starts.ts'
@@ -93,6 +94,8 @@ export class Authority {
   /** null until the authority knows all accounts and windows. */
   #opensAtMs: number | null = null
   #waitsForPredecessor: boolean
+  /** The latest time at which a job can start that no present limiter knows of. */
+  #earlierStartsEndMs = Number.NEGATIVE_INFINITY
   #limitedAtMs = Number.NEGATIVE_INFINITY
   #timer: Timer | null = null
   #timerAtMs = Number.POSITIVE_INFINITY
@@ -133,7 +136,7 @@ export class Authority {
     // A grant must not refer to a window that is gone.
     if (Boolean(this.#rate) > Boolean(this.#limits.rate) || Boolean(this.#keyRate) > Boolean(this.#limits.keyRate)) {
       for (const account of this.#accounts.values()) {
-        this.#settleGrants(account, [])
+        this.#settleGrants(account, [], this.#now() + START_LIMIT_MS)
         account.startedGrants.clear()
       }
     }
@@ -174,7 +177,9 @@ export class Authority {
     const isNewLeader = leaderEpoch > account.leaderEpoch
     if (!isNewLeader && (leaderEpoch < account.leaderEpoch || sequence <= account.sequence)) return false
     if (follows !== FULL_REPORT && (isNewLeader || !account.isCurrent || follows !== account.sequence)) return false
-    if (isNewLeader) this.#settleGrants(account, [])
+    const startsEndMs = this.#now() + (follows === FULL_REPORT ? report.earlierStartsInMs : 0)
+    this.#earlierStartsEndMs = Math.max(this.#earlierStartsEndMs, startsEndMs)
+    if (isNewLeader) this.#settleGrants(account, [], startsEndMs)
     account.leaderEpoch = leaderEpoch
     account.sequence = sequence
     account.heardAtMs = this.#now()
@@ -185,7 +190,7 @@ export class Authority {
       const permits = account.grants.get(grantId) ?? account.startedGrants.get(grantId) ?? []
       for (const index of indexes) this.#refund(permits[index])
     }
-    this.#settleGrants(account, openGrants)
+    this.#settleGrants(account, openGrants, startsEndMs)
     if (follows === FULL_REPORT) account.startedGrants.clear()
     for (const id of report.endedGrants) account.startedGrants.delete(id)
     account.isCurrent = true
@@ -206,14 +211,14 @@ export class Authority {
     this.#onEased(key)
   }
 
-  /** The jobs of all grants but these have started by now, or never will. */
-  #settleGrants({ grants, startedGrants }: Account, openIds: readonly number[]): void {
-    const [open, nowMs] = [new Set(openIds), this.#now()]
+  /** The jobs of all grants but these start by `startsEndMs`, or never. */
+  #settleGrants({ grants, startedGrants }: Account, openIds: readonly number[], startsEndMs: number): void {
+    const open = new Set(openIds)
     for (const [id, permits] of grants) {
       if (open.has(id)) continue
       for (const { ofGroup, ofKey, isRefunded } of permits) {
-        if (ofGroup) this.#rate!.window.settle(ofGroup, isRefunded ? null : nowMs)
-        if (ofKey) this.#keyRate!.window.settle(ofKey, isRefunded ? null : nowMs)
+        if (ofGroup) this.#rate!.window.settle(ofGroup, isRefunded ? null : startsEndMs)
+        if (ofKey) this.#keyRate!.window.settle(ofKey, isRefunded ? null : startsEndMs)
       }
       grants.delete(id)
       startedGrants.set(id, permits)
@@ -285,9 +290,10 @@ export class Authority {
   #expire(): void {
     const rates = this.#rates
     if (this.#opensAtMs === null && this.#missingPartitions().length === 0 && !rates.some((one) => one.needsLoad)) {
-      for (const limit of rates) limit.restore()
-      const waitsMs = this.#waitsForPredecessor ? rates.map((limit) => limit.successorWaitMs) : []
-      this.#opensAtMs = this.#now() + Math.max(0, ...waitsMs)
+      const startsEndMs = Math.max(this.#now(), this.#earlierStartsEndMs)
+      for (const limit of rates) limit.restore(startsEndMs)
+      const timesMs = this.#waitsForPredecessor ? rates.map((limit) => limit.successorOpensAtMs(startsEndMs)) : []
+      this.#opensAtMs = Math.max(this.#now(), ...timesMs)
     }
     if (this.#isOpen) this.#waitsForPredecessor = false
     this.#rate?.expire(this.#now(), () => {})

@@ -25,6 +25,8 @@ const report = {
   keys: array(float64()),
   /** The grants with a job that may not have started yet. The jobs of all others have. */
   openGrants: array(float64()),
+  /** In a full report: the jobs that an earlier leader or limiter has handed out start within this long, or never. */
+  earlierStartsInMs: float64(),
   /** The grants that can have no more refunds. After a full report only the open ones can. */
   endedGrants: array(float64()),
   /** The permits that have started no job, by their places in their grants. */

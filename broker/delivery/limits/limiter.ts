@@ -9,13 +9,14 @@ import type { Host, Timer } from '../../../host/host.ts'
 import { within } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { InFlightRecords } from '../share/in-flight/in-flight-records.ts'
+import { LEASE_MS } from '../share/leader-lease.ts'
 import type { FairOrder, KeyBlocking, Proposal } from '../share/order/fair-order.ts'
 import { NO_KEY } from '../share/order/key-index.ts'
 import { type Answer, FULL_REPORT, type Report, refusal, VERDICT } from './calls.ts'
 import { CountedLocks } from './counted-locks.ts'
 import type { LimitedShare } from './limited-share.ts'
 import type { Limits } from './limits.ts'
-import { type Permit, type PermitOwner, Permits } from './permits.ts'
+import { type Permit, type PermitOwner, Permits, START_LIMIT_MS } from './permits.ts'
 
 /** How a broker's limiters reach their authorities. */
 export interface AuthorityLink {
@@ -58,6 +59,8 @@ export class Limiter implements PermitOwner, KeyBlocking {
   readonly #records: InFlightRecords
   readonly #onBug: (error: unknown) => void
   readonly #locks: CountedLocks
+  /** Nobody confirms the starts of jobs that were handed out before this limiter, so they count as late as possible. */
+  readonly #earlierStartsEndMs: number
   /** The grants with a permit that is not used yet, or whose job may not have started. */
   readonly #open = new Set<Permits>()
   /** The records that fetches have asked for, and neither locked nor given up. */
@@ -86,6 +89,7 @@ export class Limiter implements PermitOwner, KeyBlocking {
     this.#records = share.records!
     this.#onBug = onBug
     this.#locks = new CountedLocks(host, share, this.limits, (key) => this.#onEnded(key))
+    this.#earlierStartsEndMs = host.clock.monotonic() + LEASE_MS + START_LIMIT_MS + this.limits.marginMs
   }
 
   // Choosing
@@ -264,6 +268,7 @@ export class Limiter implements PermitOwner, KeyBlocking {
       signature,
       keys: isFull ? [...this.#locks.keys(), ...open.flatMap(({ keysLeft }) => keysLeft)] : endedKeys,
       openGrants: countsStarts ? open.map(({ id }) => id) : [],
+      earlierStartsInMs: Math.max(0, this.#earlierStartsEndMs - this.#host.clock.monotonic()),
       endedGrants: this.#endedGrants.splice(0),
       unused,
       asks: asks.map(({ permits, proposals }) => ({ grantId: permits.id, keys: proposals.map(({ key }) => key) })),

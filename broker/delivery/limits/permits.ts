@@ -14,7 +14,7 @@ import type { RecordOrder } from '../share/order/record-order.ts'
 import type { Limits } from './limits.ts'
 
 /** A job whose worker has not confirmed its start counts as started after this long. */
-const START_LIMIT_MS = 5000
+export const START_LIMIT_MS = 5000
 /** A response leaves within this long of the request for its permits, or not at all. */
 const SEND_LIMIT_MS = 5000
 

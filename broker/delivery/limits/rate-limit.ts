@@ -23,9 +23,9 @@ export class RateLimit {
     return this.window.rate.periodMs > MAX_UNSTORED_PERIOD_MS
   }
 
-  /** How long a successor must wait before its first grant. */
-  get successorWaitMs(): number {
-    return this.#isStored ? 0 : this.window.rate.periodMs
+  /** The earliest time of a successor's first grant, if all jobs of earlier authorities start by `startsEndMs`. */
+  successorOpensAtMs(startsEndMs: number): number {
+    return this.#isStored ? Number.NEGATIVE_INFINITY : startsEndMs + this.window.rate.periodMs
   }
 
   get needsLoad(): boolean {
@@ -41,8 +41,8 @@ export class RateLimit {
     return this.#loading
   }
 
-  restore(): void {
-    this.#store.restore(this.window)
+  restore(startsEndMs: number): void {
+    this.#store.restore(this.window, startsEndMs)
   }
 
   take(key: number, nowMs: number): Starts {

@@ -68,9 +68,9 @@ export class StartWindow {
     return starts
   }
 
-  /** The permit's job has started no later than `startedMs`. With null it was refunded. */
+  /** The permit's job starts no later than `startedMs`. With null it was refunded. */
   settle(starts: Starts, startedMs: number | null): void {
-    starts.lastStartMs = startedMs ?? starts.lastStartMs
+    if (startedMs !== null) starts.lastStartMs = Math.max(starts.lastStartMs, startedMs)
     if (--starts.openCount === 0) this.#expiring.add(starts)
   }
 

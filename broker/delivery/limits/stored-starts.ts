@@ -48,14 +48,14 @@ export class StoredStarts {
     return errorCode
   }
 
-  /** Moves what was loaded to the window. No job of an earlier authority's grant may start after this call. */
-  restore(window: StartWindow): void {
+  /** Moves what was loaded to the window. No job of an earlier authority's grant may start after `startsEndMs`. */
+  restore(window: StartWindow, startsEndMs: number): void {
     const [nowMs, wallMs] = [this.#clock.monotonic(), earliestTime(this.#clock)]
     for (const { firstOffset, lastOffset, deliveryCount, attempt } of this.#loaded) {
       if (attempt === undefined || deliveryCount !== VERSION) continue
       const starts = new Starts(attempt.firstDeliveredAtMs, Number.NEGATIVE_INFINITY)
       starts.id = firstOffset
-      starts.lastStartMs = nowMs - Math.max(0, wallMs - attempt.untilMs - MAX_START_DELAY_MS)
+      starts.lastStartMs = Math.min(startsEndMs, nowMs - (wallMs - attempt.untilMs) + MAX_START_DELAY_MS)
       // The coordinator joins equal neighbours.
       window.restore(starts, (Number(attempt.reason) || 0) * (lastOffset - firstOffset + 1))
       this.#liveIds.add(starts.id)

@@ -11,7 +11,7 @@
 import type { Host } from '../../../host/host.ts'
 import { within } from '../../../host/scheduling/sleep.ts'
 
-const LEASE_MS = 500
+export const LEASE_MS = 500
 /** Bounds how long an unavailable share coordinator holds up a fetch. */
 const VERIFY_TIMEOUT_MS = 5000
 

@@ -211,9 +211,13 @@ export const QUEUE_MUTATIONS = {
   ),
   'limits: a new authority knows the starts of a long window': inQueue(
     'broker/delivery/limits/rate-limit.ts',
-    'this.#store.restore(this.window)',
+    'this.#store.restore(this.window, startsEndMs)',
     '',
   ),
+  'limits: a job may start after its leader was replaced': {
+    ...inQueue('broker/delivery/limits/limiter.ts', 'LEASE_MS + START_LIMIT_MS', 'LEASE_MS'),
+    test: 'test/service/queues/limits-failover.slow.ts',
+  },
   'priorities: a new leader knows the ids of all priorities': inQueue(
     'broker/delivery/deduplication/partition-ids.ts',
     'this.#restore(read.signedIds)',

@@ -1,5 +1,6 @@
 // Workers of a group with limits, which hold their jobs through the faults and fail some. A job starts between the
-// request and the response of its receive, and runs from that response until its outcome is sent or its lock ends.
+// request and the response of its receive, and runs from that response until its outcome is sent or its lock ends. A
+// worker that confirms its starts may stall first, and its jobs start only then.
 //
 //   - no period holds more starts than the rate allows, in the group or of one key; retries count
 //   - no more jobs run at once than the concurrency allows, in the group or of one key
@@ -31,9 +32,12 @@ const CHOICES: readonly GroupLimits[] = [
 ]
 const KEYS = ['a', 'a', 'b', 'c']
 const WORKERS = 5
+const CONFIRMING_WORKERS = 3
 const LOCK_SECONDS = 15
 const MAX_HOLDING_MS = 6000
 const MAX_OPEN = 10
+/** From the request of the receive, as in jobs/worker.ts. */
+const MAX_START_WAIT_MS = 5000
 
 export class LimitedJobs {
   readonly #setting: LimitSetting
@@ -66,7 +70,8 @@ export class LimitedJobs {
 
   /** Resolves after `drain` has begun, once all jobs are done. */
   watch(): Promise<unknown> {
-    this.#clients = Promise.all([this.#sendAll(), ...Array.from({ length: WORKERS }, () => this.#work())])
+    const workers = Array.from({ length: WORKERS }, (_, at) => this.#work(at < CONFIRMING_WORKERS))
+    this.#clients = Promise.all([this.#sendAll(), ...workers])
     return this.#clients
   }
 
@@ -97,15 +102,21 @@ export class LimitedJobs {
     }
   }
 
-  async #work(): Promise<void> {
+  async #work(confirmsStarts: boolean): Promise<void> {
     const { call, random, now, pause } = this.#setting
     for (; this.#isSending || this.#open.size > 0; await pause()) {
       const askedAtMs = now()
       const wait = random.chance(0.3) ? '&time_wait=1' : ''
       const query = `max_msgs=${random.between(1, 3)}&lock_seconds=${LOCK_SECONDS}${wait}`
-      const reply = await call('GET', `${this.#group}/messages?${query}`)
+      const reply = await call('GET', `${this.#group}/messages?${query}&confirms_start=${confirmsStarts}`)
       if (reply?.status !== 200 || reply.body.length === 0) continue
       const times = { askedAtMs, receivedAtMs: now(), endMs: askedAtMs + LOCK_SECONDS * 1000 }
+      if (reply.body[0].confirm_start) {
+        const stallMs = this.#isSending && random.chance(0.5) ? random.between(0, MAX_START_WAIT_MS) : 0
+        while (now() < askedAtMs + stallMs) await pause()
+        if (now() > askedAtMs + MAX_START_WAIT_MS) continue
+        times.askedAtMs = times.receivedAtMs = now()
+      }
       const runs = reply.body.map(({ message }) => ({ job: message.body, key: message.key, ...times }))
       this.#runs.push(...runs)
       const isHeld = (this.#limits.concurrency ?? this.#limits.key_concurrency) && this.#isSending && random.chance(0.7)
