@@ -1,19 +1,13 @@
 // npm run bench -- jobs [--cases A,B] [--sizes 100,100000] [--via library,rest] [--rounds N] [--jobs N]: Milena takes
 // turns with BullMQ on Redis, which needs `redis-server`. cases.ts lists the cases.
 
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { freePorts } from '../../test/clients/brokers.ts'
-import { npmModules } from '../../test/clients/sqs/install.ts'
-import { Child } from '../../test/harness/child.ts'
 import { describe, machine } from '../machine.ts'
-import { Service } from '../queues/service.ts'
 import { median } from '../statistics.ts'
 import { markdown } from '../table.ts'
 import type { Case } from './case.ts'
 import { CASES, caseNamed } from './cases.ts'
+import { withJobServers } from './servers.ts'
 
 const OPTIONS = {
   cases: { type: 'string', default: CASES.map(({ name }) => name).join() },
@@ -24,8 +18,8 @@ const OPTIONS = {
 } as const
 
 const PEERS = [
-  { name: 'appendfsync always', floor: 'floor', settings: ['--appendonly', 'yes', '--appendfsync', 'always'] },
-  { name: 'no persistence', floor: 'floorWithoutFsync', settings: ['--appendonly', 'no'] },
+  { name: 'appendfsync always', floor: 'floor' },
+  { name: 'no persistence', floor: 'floorWithoutFsync' },
 ] as const
 /** Of the bodies of one round. Redis may have to hold them all in memory. */
 const MAX_ROUND_SIZE = 200_000_000
@@ -36,32 +30,19 @@ export async function jobs(args: readonly string[]): Promise<void> {
   const cases = values.cases.split(',').map(caseNamed)
   const ways = values.via.split(',')
   if (!ways.every((via) => via === 'library' || via === 'rest')) throw new Error('--via takes library and rest')
-  const modules = await npmModules(join(import.meta.dirname, 'bullmq'))
-  const service = await Service.start()
-  const directory = mkdtempSync(join(tmpdir(), 'milena-redis-'))
-  const servers: Child[] = []
-  try {
-    const { access, secret } = await service.session.createAccessKey()
-    const env = { MILENA_SERVICE: `http://${service.address}`, MILENA_ACCESS_KEY: access, MILENA_SECRET_KEY: secret }
-    const peers = []
-    for (const peer of PEERS) {
-      const port = `${await freePorts(1)}`
-      const common = ['--bind', '127.0.0.1', '--port', port, '--dir', directory, '--save', '']
-      servers.push(new Child('redis-server', [...common, ...peer.settings]))
-      await servers.at(-1)!.printed(/Ready to accept connections/)
-      peers.push({ ...peer, words: ['bullmq', modules, port] })
-    }
+  await withJobServers(async (measure) => {
     const rows = []
     for (const one of cases) {
-      const compared = peers.flatMap((peer) =>
+      const compared = PEERS.flatMap((peer) =>
         one[peer.floor] === undefined || one.unit === 'ratio' ? [] : { ...peer, floor: one[peer.floor]! },
       )
       for (const size of values.sizes.split(',')) {
-        const load = [one.name, `${Math.min(Number(values.jobs), Math.ceil(MAX_ROUND_SIZE / Number(size)))}`, size]
-        const subjects = [...ways.map((via) => [via]), ...compared.map(({ words }) => words)]
+        const jobCount = Math.min(Number(values.jobs), Math.ceil(MAX_ROUND_SIZE / Number(size)))
+        const load = { caseName: one.name, jobCount, bodySize: Number(size) }
+        const subjects = [...ways, ...compared.map(({ name }) => name)]
         const figures = subjects.map((): number[] => [])
         for (let round = 0; round < Number(values.rounds); round++) {
-          for (const [at, words] of subjects.entries()) figures[at]!.push(await measure([...load, ...words], env))
+          for (const [at, subject] of subjects.entries()) figures[at]!.push(await measure(subject, load))
         }
         for (const [at, via] of ways.entries()) {
           if (one.unit === 'ratio') rows.push([one.name, size, via, one.unit, ...judge(one, figures[at]!)])
@@ -78,18 +59,7 @@ export async function jobs(args: readonly string[]): Promise<void> {
       }
     }
     process.stdout.write(`${describe(machine())}\n\n${markdown({ title: 'Jobs', columns: COLUMNS, rows })}`)
-  } finally {
-    await Promise.all([service.broker.dispose(), ...servers.map((server) => server.stop('SIGKILL'))])
-    rmSync(directory, { recursive: true })
-  }
-}
-
-async function measure(words: readonly string[], env: Record<string, string>): Promise<number> {
-  const child = new Child(process.execPath, [...process.execArgv, join(import.meta.dirname, 'load.ts'), ...words], {
-    env,
   })
-  if ((await child.exited()) !== 0) throw new Error(child.output)
-  return Number(child.lines.at(-1))
 }
 
 /** A missed floor makes the command fail. */

@@ -28,9 +28,9 @@ export class Service {
     this.session = session
   }
 
-  static async start(settings: readonly string[] = [], checkout?: string): Promise<Service> {
+  static async start(settings: readonly string[] = [], checkout?: string, volume?: string): Promise<Service> {
     const address = `127.0.0.1:${await freePorts(1)}`
-    const options = { settings: [...serviceProperties(address), ...settings], checkout }
+    const options = { settings: [...serviceProperties(address), ...settings], checkout, volume }
     const broker = await BrokerProcess.started('milena', options)
     return new Service(broker, address, await logIn(address))
   }

@@ -3,8 +3,8 @@
 //   --rounds N   3 by default; the brokers take turns at being first
 //   --scale X    multiplies the time of every load; below 1 it only tests the benchmark
 //
-// It needs what ../sustained needs. bench/results/fsync-1ms-summary.json is replaced only once every case has
-// succeeded, so that the table never mixes two runs. A shorter run goes to a file whose name begins with partial-.
+// It needs what ../sustained and ../jobs need. bench/results/fsync-1ms-summary.json is replaced only once every case
+// has succeeded, so that the table never mixes two runs. A shorter run goes to a file whose name begins with partial-.
 
 import { parseArgs } from 'node:util'
 import { gap } from '../cluster/cases.ts'
@@ -14,6 +14,7 @@ import type { Deployment } from '../compare/deployment.ts'
 import { log, readRoundsAndScale, schedule } from '../compare/rounds.ts'
 import { inShort, runOnce } from '../detail.ts'
 import type { Run } from '../goals.ts'
+import { withJobServers } from '../jobs/servers.ts'
 import { type Kind, kafkaVersion, kinds } from '../load/broker.ts'
 import { machine } from '../machine.ts'
 import { resultFile } from '../result-file.ts'
@@ -28,6 +29,8 @@ const ROUNDS = 3
 const SECONDS = 20
 const WARM_UP_SECONDS = 45
 const LATENCY_CASE = 'lat/5000/1024/acksall/p12'
+const JOB_COUNT = 60_000
+const BOTH_FSYNC = { kafka: { 'flush.messages': '1' }, milena: {} }
 const NO_FSYNC = { kafka: {}, milena: { 'milena.flush.on.acks.all': 'false' } }
 
 /** Runs all rounds of a case. */
@@ -45,6 +48,7 @@ export async function summary(args: readonly string[]): Promise<void> {
       runs.push({ name, kind, round, figures })
     }
   }
+  await measureJobs(alternate, scale)
   await measureOneNode(alternate, scale)
   await measureFailover(alternate)
   const file = resultFile('summary.json', { isPartial: rounds < ROUNDS || scale < 1 })
@@ -55,6 +59,19 @@ export async function summary(args: readonly string[]): Promise<void> {
   log(`saved in ${file}`)
 }
 
+function measureJobs(alternate: Alternate, scale: number): Promise<void> {
+  const round = { caseName: 'plain', jobCount: Math.ceil(JOB_COUNT * scale), bodySize: 100 }
+  return withVolumes(1, ([volume]) =>
+    withJobServers(
+      (measure) =>
+        alternate('jobs', async (kind) => ({
+          [SUMMARY_CASES.jobs.figure]: await measure(kind === 'milena' ? 'library' : 'appendfsync always', round),
+        })),
+      volume!.directory,
+    ),
+  )
+}
+
 async function measureOneNode(alternate: Alternate, scale: number): Promise<void> {
   const program = await buildGoProgram('throughput')
   await withLayout(1, async (deployments, volumes) => {
@@ -63,6 +80,7 @@ async function measureOneNode(alternate: Alternate, scale: number): Promise<void
     for (const kind of kinds) await sustain(kind, 16, WARM_UP_SECONDS)
     await alternate('largeBatches', (kind) => sustain(kind, 256, SECONDS))
     await alternate('smallBatches', (kind) => sustain(kind, 16, SECONDS))
+    await alternate('bothFsync', (kind) => sustain(kind, 16, SECONDS, BOTH_FSYNC[kind]))
     await alternate('withoutFsync', (kind) => sustain(kind, 16, SECONDS, NO_FSYNC[kind]))
     // Small requests take other paths than full batches, which the brokers have not compiled yet.
     for (const deployment of deployments.values()) await measureDetail(LATENCY_CASE, scale, deployment)

@@ -75,11 +75,10 @@ function clientTable(cases: StoredCases): string {
 
 /** The README's table, what it says about the fsync, and its machine. */
 function summary(cases: StoredCases): string {
-  const rows = Object.entries(SUMMARY_CASES).map(([name, { title, nodes, figure }]) => [
-    title,
-    `${nodes}`,
-    ...cells(cases, [name, figure]),
-  ])
+  const rows = Object.entries(SUMMARY_CASES).map(([name, row]) => {
+    const [theirs, own] = cells(cases, [name, row.figure])
+    return [row.title, `${row.nodes}`, 'peer' in row ? `${row.peer}: ${theirs}` : theirs!, own!]
+  })
   return [table(['Case', 'Nodes', 'Kafka', 'Milena'], rows), ...priceOfFsync(cases), ...captions(cases)].join('\n\n')
 }
 

@@ -90,6 +90,7 @@ t.test('the README gives the price of the fsync once it is measured', async (t) 
   }).readme
   t.match(summary, '| Throughput with batches of 16 KiB | 1 | 120 MB/s | 60 MB/s |')
   t.match(summary, '| Failover after kill -9 | 3 | not measured | not measured |')
+  t.match(summary, '| 1 | BullMQ: not measured | not measured |')
   t.match(summary, "50 % of Kafka's throughput with small batches, and 100 % with large ones")
   t.notMatch(benchmarkSections({}).readme.summary, /price|MB\/s/)
 })
