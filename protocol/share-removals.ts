@@ -10,8 +10,11 @@ import type { UnknownTaggedField } from './field.ts'
 import { clipRanges, type OffsetRange, subtractRanges } from './offset-ranges.ts'
 import { array, float64, header, int8, versions } from './schema.ts'
 
-/** `rejected`: in a group without dead letters. `moved`: to another queue. The index is stored. */
-const CAUSES = ['expired', 'reset', 'rejected', 'moved'] as const
+/**
+ * `rejected`: in a group without dead letters. `moved`: to another queue. `unknown`: as below `knownOffset`, so the
+ * records may also have been acknowledged. The index is stored.
+ */
+const CAUSES = ['expired', 'reset', 'rejected', 'moved', 'unknown'] as const
 export type RemovalCause = (typeof CAUSES)[number]
 
 export interface RemovedRange extends OffsetRange {
@@ -49,6 +52,8 @@ export const RECENT_MS = 72 * 3_600_000
 /** Every write of the state has them all. */
 const MAX_RANGES = 32
 const MAX_RESETS = 8
+/** No group is reset more often, because each reset takes a state epoch, which has 31 bits. */
+export const MAX_RESET_COUNT = 2 ** 31
 const TAG = 10_002
 const VERSION = 0
 
@@ -106,6 +111,15 @@ export function cutRemovals(removals: Removals, endOffset: number): Removals {
 /** Kafka or an earlier release has moved the start offset, and has not said how the records below it have ended. */
 export function unknownBelow(removals: Removals, startOffset: number): Removals {
   return startOffset > removals.knownOffset ? { ...removals, knownOffset: startOffset } : removals
+}
+
+/**
+ * Stands in for removals that were not saved. Nothing is known of the records that had ended, not even from a dead
+ * letter, since a reset may have followed it. So this begins with a reset that is later than every such letter.
+ */
+export function unsavedRemovals(startOffset: number, ended: readonly OffsetRange[]): Removals {
+  const resets = [{ offset: 0, count: MAX_RESET_COUNT + 1 }]
+  return withRanges(unknownBelow({ ...NO_REMOVALS, resets }, startOffset), ended, 'unknown')
 }
 
 const RemovalsValue = header('RemovalsValue', versions(VERSION, VERSION, { flexible: 0 }), {

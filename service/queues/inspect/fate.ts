@@ -4,7 +4,7 @@
 import { ClientError } from '../../../client/errors.ts'
 import type { ConsumedRecord } from '../../../client/records/record.ts'
 import { RESETS_HEADER } from '../../../protocol/records/queue-headers.ts'
-import { decodeRemovals, isResetSince, type RemovalCause } from '../../../protocol/share-removals.ts'
+import { decodeRemovals, isResetSince, MAX_RESET_COUNT, type RemovalCause } from '../../../protocol/share-removals.ts'
 import { ServiceError } from '../../errors.ts'
 import type { QueueGroup } from '../access.ts'
 import { cancelledTest } from '../cancel.ts'
@@ -50,7 +50,7 @@ const FATE_OF: Readonly<Record<JobState, (typeof FATES)[number]>> = {
   unknown: 'unknown',
 }
 
-const REMOVED: Readonly<Record<RemovalCause, JobStatus>> = {
+const REMOVED: Readonly<Record<Exclude<RemovalCause, 'unknown'>, JobStatus>> = {
   expired: { state: 'expired', detail: 'Its retention ended before a worker had acknowledged it.' },
   reset: { state: 'skipped', detail: 'The group was set to a position after it.' },
   rejected: { state: 'dead', detail: 'It has failed for good, and the group had no dead letters.' },
@@ -137,13 +137,13 @@ export async function statusOfRecord(
   const orResult = async (status: JobStatus) => (deliveries.hasResults && (await findResult?.())) || status
   // The end of a job is stored a moment after its result, and a reset in between takes the job for open.
   if (removed?.cause === 'reset') return await orResult(REMOVED.reset)
-  if (removed !== undefined) return REMOVED[removed.cause]
+  if (removed !== undefined && removed.cause !== 'unknown') return REMOVED[removed.cause]
   const ageMs = context.services.host.clock.now() - Number(record.timestamp)
   const unrecorded = unknownStatus('The group is done with it, but has no record of how it has ended.')
   if (state !== 'acknowledged' && group.deadLetters !== null) {
     // A letter from before a reset says nothing of the deliveries since. One of release 0.7 has no count of resets.
     const isOfLastRun = ({ headers }: ConsumedRecord) =>
-      !removals || !isResetSince(removals, offset, Number(headerText(headers, RESETS_HEADER) ?? Infinity))
+      !removals || !isResetSince(removals, offset, Number(headerText(headers, RESETS_HEADER) ?? MAX_RESET_COUNT))
     const found = await findLetter(isOfLastRun)
     if (found === null) return await orResult(unknownStatus("You may not search the group's dead letters for it."))
     if (found.letter !== undefined) return await statusOfLetter(context, target, found.letter)
@@ -152,7 +152,7 @@ export async function statusOfRecord(
     if (ageMs >= deadLetterRetentionMs(queue)) return await orResult(unrecorded)
   }
   if (group.isBroadcast) return unknownStatus('Each subscriber of a broadcast group has a position of its own.')
-  if (removals !== undefined) return await orResult(offset < removals.knownOffset ? unrecorded : DONE)
+  if (removals !== undefined) return await orResult(removed || offset < removals.knownOffset ? unrecorded : DONE)
   // An ordinary consumer group keeps no removals.
   const mayHaveExpired = ageMs >= expiryMsOf(queue)
   return mayHaveExpired ? unrecorded : { state: 'done', detail: 'Acknowledged, unless a reset has skipped it.' }

@@ -44,6 +44,19 @@ async function backedUp(nodeCount: number, properties = {}) {
   return { cluster, jobs: jobClient(cluster), as, call, begin, opened }
 }
 
+/** Holds up results and dead letters, before or after their append. Returns the function that lets them go on. */
+function holdCopies(cluster: QueueCluster, isAppended: boolean): () => void {
+  const calls = cluster.nodes.services(1).privateCalls
+  const [attempt, gate] = [calls.attempt.bind(calls), Promise.withResolvers<void>()]
+  calls.attempt = async (to, one, ...rest) => {
+    if (one.name === 'AppendCopy' && !isAppended) await gate.promise
+    const response = await attempt(to, one, ...rest)
+    if (one.name === 'AppendCopy') await gate.promise
+    return response
+  }
+  return gate.resolve
+}
+
 for (const [nodeCount, codec] of [
   [1, 'gzip'],
   [3, 'producer'],
@@ -146,6 +159,66 @@ t.test('a restored job has ended in the way in which it did', async (t) => {
   }
 })
 
+/** From now on restore points lack the removals, as those of release 0.8 do. */
+function saveNoRemovals({ nodes }: QueueCluster): void {
+  const coordinator = nodes.services(1).shareCoordinator
+  const forEachMachine = coordinator.forEachMachine.bind(coordinator)
+  const stripped = ([id, { key, state }]) => [id, { key, state: { ...state, removals: undefined } }] as const
+  coordinator.forEachMachine = (visit) =>
+    forEachMachine((machine, index) => {
+      const states = new Map(Array.from(machine.states, stripped))
+      visit(Object.create(machine, { states: { value: states } }), index)
+    })
+}
+
+t.test('a point of 0.8 tells nothing of the jobs that had ended, and its open jobs end as usual', async (t) => {
+  const { cluster, jobs, call, begin, opened } = await backedUp(1)
+  saveNoRemovals(cluster)
+  const { queue, group } = await cluster.createQueue({ name: 'mail', ...LETTERS, max_consume_count: 3 })
+  const settle = async (path: string, statuses: Record<string, string>) => {
+    for (const one of await jobs.receive(path)) {
+      const status = statuses[String(one.message.body)]
+      if (status !== undefined) await jobs.answer(path, one, status)
+    }
+  }
+  const names = ['finished', 'open', 'dying', 'finished behind', 'dead behind']
+  const ids = await jobs.send(queue, ...names.map((body) => ({ body })))
+  await settle(group, Object.fromEntries(names.map((name) => [name, 'reject'])))
+  await jobs.reset(group)
+  await settle(group, { finished: 'success', 'finished behind': 'success', 'dead behind': 'reject' })
+  await jobs.wait(3000)
+  await call('take')
+  const back = await opened(await begin('mail', { name: 'copy' }))
+  await jobs.wait(60_000)
+  const states = () => Array.fromAsync(ids, async (id) => (await jobs.status(back.queue, id)).state)
+  t.strictSame(await states(), ['unknown', 'retrying', 'retrying', 'unknown', 'unknown'])
+  await settle(back.groups[0], { open: 'success', dying: 'reject' })
+  t.strictSame(await states(), ['unknown', 'done', 'dead', 'unknown', 'unknown'])
+  await jobs.reset(back.groups[0])
+  t.strictSame(await jobs.drain(back.groups[0]), names.toSorted())
+  t.strictSame(await states(), Array(5).fill('done'))
+})
+
+t.test('a job whose dead letter was on its way in a point of 0.8 is never shown as done', async (t) => {
+  for (const isAppended of [false, true]) {
+    const { cluster, jobs, call, begin, opened } = await backedUp(1)
+    saveNoRemovals(cluster)
+    const { queue, group } = await cluster.createQueue({ name: 'mail', ...LETTERS })
+    const [id] = await jobs.send(queue, { body: 1 })
+    const [{ handler }] = await jobs.receive(group)
+    const release = holdCopies(cluster, isAppended)
+    const rejected = cluster.begin('POST', `${group}/ack`, { message: [{ handler, status: 'reject' }] })
+    await jobs.wait(1000)
+    await call('take')
+    release()
+    await cluster.complete(rejected)
+    const back = await opened(await begin('mail', { name: 'copy' }))
+    await jobs.wait(60_000)
+    t.strictSame(await jobs.drain(back.groups[0]), [])
+    t.strictSame(await jobs.states(back.queue, id!), [isAppended ? 'unknown' : 'dead'])
+  }
+})
+
 t.test('a job whose result was on its way is done in a copy only if the copy has that result', async (t) => {
   for (const isAppended of [false, true]) {
     const { cluster, jobs, call, begin, opened } = await backedUp(1)
@@ -153,18 +226,11 @@ t.test('a job whose result was on its way is done in a copy only if the copy has
     const [, id] = await jobs.send(queue, { body: 1 }, { body: 2 })
     await jobs.answer(group, (await jobs.receive(group, 1))[0]!, 'success', { result: 1 })
     const [{ handler }] = await jobs.receive(group, 1)
-    const calls = cluster.nodes.services(1).privateCalls
-    const [attempt, gate] = [calls.attempt.bind(calls), Promise.withResolvers<void>()]
-    calls.attempt = async (to, one, ...rest) => {
-      if (one.name === 'AppendCopy' && !isAppended) await gate.promise
-      const response = await attempt(to, one, ...rest)
-      if (one.name === 'AppendCopy') await gate.promise
-      return response
-    }
+    const release = holdCopies(cluster, isAppended)
     const acknowledged = cluster.begin('POST', `${group}/ack`, { message: [{ handler, status: 'success', result: 2 }] })
     await jobs.wait(1000)
     await call('take')
-    gate.resolve()
+    release()
     await cluster.complete(acknowledged)
     const back = await opened(await begin('mail', { name: 'copy' }))
     await jobs.wait(60_000)
