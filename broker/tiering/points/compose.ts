@@ -8,6 +8,7 @@
 //   no forwarder's progress    ──▶ a partition stays if its saved inlet has records, which would be released again
 //
 // So every snapshot has the transactions of one complete barrier, and no position that is ahead of its records.
+// Cancellations are no positions: they are saved whenever their partition's records are.
 
 import type { Coroutine } from '../../../host/scheduling/coroutines.ts'
 import { isKafkaInternalTopic, MOVES_TOPIC } from '../../../protocol/internal-topics.ts'
@@ -20,7 +21,7 @@ import { downloadOf } from '../../metadata/restore-progress.ts'
 import type { ClusterBarrier } from './cluster-barrier.ts'
 import { mergedPositions, type Positions, settledPositions } from './positions.ts'
 import { asTexts, offsetsIn, type SavedGroup } from './saved-groups.ts'
-import { isPosition, type SavedPartition, type Snapshot, tierAlone } from './snapshot.ts'
+import { isPosition, type SavedPartition, type SavedShare, type Snapshot, tierAlone } from './snapshot.ts'
 import { longestKeeping, type TopicDefaults } from './topic-defaults.ts'
 
 const BEING_RESTORED = 'it is still being restored'
@@ -171,6 +172,7 @@ function* partial({ image, reports }: ClusterBarrier, logs: readonly Part[], kno
     candidates.push({ part, before, next: isNewer ? newer : before })
     yield
   }
+  const renewedKeys = new Set<string>()
   const dropsUnread = yield* unreadTest(known)
   for (const { part, before, next } of candidates) {
     const isView = viewSourceOf(image.configs, part.topic) !== null
@@ -181,6 +183,7 @@ function* partial({ image, reports }: ClusterBarrier, logs: readonly Part[], kno
     // The earlier progress belongs to the inlet that stays.
     const moves = hasAllRecords || chosen?.moves ? undefined : before?.moves
     if (chosen !== undefined) partitions[part.key] = moves ? { ...chosen, moves } : chosen
+    if (chosen !== undefined && chosen === part.saved) renewedKeys.add(part.key)
     yield
   }
   const isSame = new Set(
@@ -194,8 +197,14 @@ function* partial({ image, reports }: ClusterBarrier, logs: readonly Part[], kno
     yield
   }
   const earlier: Positions = { groups, shares: (previous?.shares ?? []).filter(({ topicId }) => isSame.has(topicId)) }
-  const later = hasAllRecords ? Array.from(reports.values(), ({ positions }) => positions) : []
+  const reported = Array.from(reports.values(), ({ positions }) => positions)
+  const later = hasAllRecords ? reported : reported.map((positions) => cancellationsIn(positions, renewedKeys))
   return { partitions, ...(yield* mergedPositions([earlier, ...later])) }
+}
+
+function cancellationsIn({ shares }: Positions, keys: ReadonlySet<string>): Positions {
+  const isWanted = (share: SavedShare) => !isPosition(share) && keys.has(partitionKey(share.topicId, share.partition))
+  return { groups: [], shares: shares.filter(isWanted) }
 }
 
 function hasSavedDelays(

@@ -10,7 +10,7 @@ import { groupOffsets, setGroupOffsets } from '../../../client/admin/group-offse
 import '../../../service/queues/restore/define.ts'
 import '../../../service/queues/schedules/scheduler.ts'
 import { TIERING } from '../../broker/tiering/harness.ts'
-import { KEY_PATH, masterKey, WITH_KEY } from '../../harness/nodes.ts'
+import { createReplicated, KEY_PATH, masterKey, WITH_KEY } from '../../harness/nodes.ts'
 import { jobClient } from './job-client.ts'
 import { bodies, QueueCluster } from './queue-cluster.ts'
 
@@ -217,6 +217,26 @@ t.test('a job whose dead letter was on its way in a point of 0.8 is never shown 
     t.strictSame(await jobs.drain(back.groups[0]), [])
     t.strictSame(await jobs.states(back.queue, id!), [isAppended ? 'unknown' : 'dead'])
   }
+})
+
+t.test('a partial point has the cancellations that belong to its records', async (t) => {
+  const { cluster, jobs, call, begin, opened } = await backedUp(1)
+  const { queue } = await cluster.createQueue({ name: 'mail' })
+  const later = (body: string) => ({ body, delay_time: DELAY_MS })
+  const [early] = await jobs.send(queue, later('cancelled early'), later('delayed'))
+  await jobs.cancel(queue, early!)
+  await cluster.startNode(2)
+  await createReplicated(await cluster.nodes.connect(1), 'offline', [2])
+  await jobs.wait(3000)
+  await call('take')
+  await cluster.nodes.stop(2)
+  const [, ...cancelled] = await jobs.send(queue, { body: 'waiting' }, { body: 'cancelled' }, later('cancelled later'))
+  await jobs.cancel(queue, ...cancelled)
+  const { id: point, timeMs, completeMs } = await call('take')
+  t.ok(completeMs < timeMs)
+  const back = await opened(await begin('mail', { name: 'copy', point, acceptsGaps: true }))
+  await jobs.wait(DELAY_MS)
+  t.strictSame(await jobs.drain(back.groups[0]), ['delayed', 'waiting'])
 })
 
 t.test('a job whose result was on its way is done in a copy only if the copy has that result', async (t) => {
