@@ -5,29 +5,23 @@
 // which could come with new directories (controller/brokers/brokers.ts).
 
 import { asDiskError } from '../../host/disk.ts'
-import { markUpgraded } from '../../storage/directory/meta-properties.ts'
-import type { ControlPlane } from '../controller/backends/control-plane.ts'
-import { OLDEST_PEER, predates } from '../metadata/features.ts'
+import { markUpgraded, UPGRADED_NOTICE } from '../../storage/directory/meta-properties.ts'
+import { OLDEST_PEER } from '../metadata/features.ts'
 import type { NodeSetup } from './setup.ts'
 import type { LogStorage } from './storage.ts'
 
 /** Throws DiskError if no directory could be marked. One is enough to stop a start of 0.8. */
-export function markDirectories(
-  node: NodeSetup,
-  { environment, directories }: LogStorage,
-  control: ControlPlane,
-): void {
+export function markDirectories(node: NodeSetup, { environment, directories }: LogStorage): void {
+  let isUpgraded = false
   const errors = directories.flatMap(({ path }) => {
     try {
-      environment.space.spendOn(path, 'checkpoint', () => markUpgraded(environment.host.disk, path))
+      const mark = () => markUpgraded(environment.host.disk, path)
+      if (environment.space.spendOn(path, 'checkpoint', mark)) isUpgraded = true
       return []
     } catch (error) {
       return asDiskError(error)
     }
   })
   if (errors.length === directories.length) throw errors[0]
-  const previous = control.metadata.image.brokers.get(node.nodeId)
-  if (previous === undefined || !predates(previous, 'upgradedDirectories')) return
-  // `milena servers` looks for this line.
-  node.host.logger.info(`this node is upgraded, and cannot go back to ${OLDEST_PEER}`)
+  if (isUpgraded) node.host.logger.info(`${UPGRADED_NOTICE}, and cannot go back to ${OLDEST_PEER}`)
 }

@@ -5,6 +5,7 @@
 
 import { SERVERS } from '../../broker/config/controllers.ts'
 import { tryJson } from '../../protocol/json.ts'
+import { UPGRADED_NOTICE } from '../../storage/directory/meta-properties.ts'
 import { parseProperties } from '../../storage/java-properties.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
 import { certificateOf, isIssuedBy } from '../init/authority.ts'
@@ -237,7 +238,7 @@ export class Service {
 
   /** Whether the node has reported that it is ready, or upgraded, since the unfinished restart. */
   async hasServed(): Promise<boolean> {
-    const lines = `-e '^milena [^ ]* serves ' -e 'this node is upgraded'`
+    const lines = `-e '^milena [^ ]* serves ' -e ${shellWord(UPGRADED_NOTICE)}`
     return (await this.run(`${this.#journal} | grep -a -m 1 ${lines} || true`)) !== ''
   }
 

@@ -41,13 +41,20 @@ export function isFromZooKeeper(disk: Disk, directory: string): boolean {
   return /^0?0$/.test(parse(path, readTextFile(disk, path) ?? '')['version']?.trim() ?? '')
 }
 
-/** Keeps release 0.8 from opening a formatted directory. Durable on return. Throws DiskError, StorageFault. */
-export function markUpgraded(disk: Disk, directory: string): void {
+/** A node logs this once it has marked a directory, so that `milena servers` does not put 0.8 back. */
+export const UPGRADED_NOTICE = 'this node is upgraded'
+
+/**
+ * Keeps release 0.8 from opening a formatted directory. Returns false if it had the mark already. Durable on return.
+ * Throws DiskError, StorageFault.
+ */
+export function markUpgraded(disk: Disk, directory: string): boolean {
   const path = join(directory, META_PROPERTIES)
   const { version, ...others } = parse(path, readTextFile(disk, path) ?? '')
-  if (version?.trim().length !== 1) return
+  if (version?.trim().length !== 1) return false
   const lines = Object.entries(others).map(([name, value]) => `${name}=${escapeValue(value)}`)
   replaceFile(disk, directory, META_PROPERTIES, [...lines, versionLines(version.trim()), ''].join('\n'))
+  return true
 }
 
 /** null: the directory has not been formatted. */

@@ -42,6 +42,19 @@ for (const [what, id] of [
   })
 }
 
+t.test('a node that is only a controller says that it is upgraded, at the start that marks it', async (t) => {
+  const nodes = new Nodes()
+  const start = () => nodes.start(1, { 'process.roles': 'controller', listeners: 'CONTROLLER://node1:9093' })
+  const noticeCount = () => nodes.log(1).split('this node is upgraded').length - 1
+  await start()
+  await nodes.stop(1)
+  t.equal(noticeCount(), 0)
+  nodes.writeFile(1, PATH, textOf(nodes, 1).replace('version=01', 'version=1'))
+  await start()
+  await start()
+  t.strictSame([versionOf(nodes, 1), noticeCount()], ['01', 1])
+})
+
 t.test('a broker of release 0.8 is accepted only while another one is registered', async (t) => {
   const nodes = await withOldNode(2)
   await startAsOld(nodes, 3)
