@@ -93,7 +93,8 @@ export class Authority {
   readonly #keyWaiters = new Map<number, Set<number>>()
   /** null until the authority knows all accounts and windows. */
   #opensAtMs: number | null = null
-  #waitsForPredecessor: boolean
+  /** The latest time at which a job of an earlier authority can start; null until every partition has reported. */
+  #predecessorStartsEndMs: number | null
   /** The latest time at which a job can start that no present limiter knows of. */
   #earlierStartsEndMs = Number.NEGATIVE_INFINITY
   #limitedAtMs = Number.NEGATIVE_INFINITY
@@ -105,7 +106,7 @@ export class Authority {
     this.#options = options
     this.#turns = new PartitionTurns(options.priorityOf)
     this.#limits = limits
-    this.#waitsForPredecessor = options.hasPredecessor
+    this.#predecessorStartsEndMs = options.hasPredecessor ? null : Number.NEGATIVE_INFINITY
     this.#applyLimits()
   }
 
@@ -292,10 +293,10 @@ export class Authority {
     if (this.#opensAtMs === null && this.#missingPartitions().length === 0 && !rates.some((one) => one.needsLoad)) {
       const startsEndMs = Math.max(this.#now(), this.#earlierStartsEndMs)
       for (const limit of rates) limit.restore(startsEndMs)
-      const timesMs = this.#waitsForPredecessor ? rates.map((limit) => limit.successorOpensAtMs(startsEndMs)) : []
+      this.#predecessorStartsEndMs ??= startsEndMs
+      const timesMs = rates.map((limit) => limit.successorOpensAtMs(this.#predecessorStartsEndMs!))
       this.#opensAtMs = Math.max(this.#now(), ...timesMs)
     }
-    if (this.#isOpen) this.#waitsForPredecessor = false
     this.#rate?.expire(this.#now(), () => {})
     this.#keyRate?.expire(this.#now(), (key) => this.#onEased(key))
     this.#turns.follow(WHOLE_GROUP, this.#room() > 0, this.#now())

@@ -30,7 +30,7 @@ const REPORT_TIMEOUT_MS = 3000
 const RETRY_MS = 200
 /** While records wait. An authority that has crashed sends no notification. */
 const HEARTBEAT_MS = 1000
-/** A fetch waits this long for a new authority, so that a receive that does not wait survives a planned change. */
+/** A fetch waits this long for a new authority, which mostly needs only the reports of all partitions. */
 const OPENING_WAIT_MS = 2000
 /** Until other fetches try records that one could not acquire. At once, they would spin while memory is short. */
 const RETRY_UNUSED_MS = 5

@@ -91,9 +91,14 @@ export async function acquire(
   })
   const records = (await Promise.all(saves)).flatMap((saved, at) => {
     const target = targets[at]!
-    if (saved.length === 0 || !target.permits?.isLate) return saved
+    const { permits, share } = target
+    if (saved.length === 0 || permits === null) return saved
+    // A short lock can end during a slow write, and another job may then have its place in the group's concurrency.
+    const hasEnded = ({ offset }: LockedRecord) => share!.records?.isHeldBy(lock.memberId, offset, now()) === false
+    const hasLostPlace = lockDurationMs > 0 && permits.owner.limits.countsLocks && saved.some(hasEnded)
+    if (!permits.isLate && !hasLostPlace) return saved
     const offsets = saved.map(({ offset }) => offset)
-    target.share!.giveBack(lock.memberId, offsets)
+    share!.giveBack(lock.memberId, offsets)
     target.errorCode = ErrorCode.REQUEST_TIMED_OUT
     return []
   })

@@ -29,3 +29,17 @@ for (const [periodMs, rate] of [
     t.ok(seen.has(0) && seen.size > 1, `with and without the authority's partition: ${[...seen]}`)
   })
 }
+
+await t.test('frequent changes of the limits do not prolong the wait after a restart', async (t) => {
+  const { cluster, jobs, limited, take } = await start(1)
+  const { queue, group } = await limited({ rate: '10/s' })
+  await jobs.send(queue, ...jobsOf('a', 50))
+  await jobs.restart()
+  const counts = []
+  for (const count of [1, 2, 3, 4]) {
+    await cluster.ok('PUT', `${group}/limits`, { rate: `${count}/s` })
+    counts.push((await take(group)).length)
+    await jobs.wait(2000)
+  }
+  t.strictSame([counts[0], counts[3]], [0, 4])
+})
