@@ -72,7 +72,7 @@ export type { Outcome as UniqueOutcome } from '../delivery/deduplication/calls.t
 export { fingerprintOf, requestTagOf } from '../delivery/deduplication/signed-id.ts'
 export { MAX_CLOCK_SKEW_MS, MAX_ID_SIZE, messageIdOf, storedId, timeOfId } from '../delivery/jobs/message-id.ts'
 export { DescribeLimits, type Pressure } from '../delivery/limits/calls.ts'
-export { encodeResult, type JobResult, MAX_RESULT_SIZE, resultIdOf } from '../delivery/results/format.ts'
+export { encodeResult, type JobResult, MAX_RESULT_SIZE, resultIdAt } from '../delivery/results/format.ts'
 export { MAX_PROGRESS_SIZE } from '../delivery/results/progress.ts'
 export { DELAYED } from '../delivery/results/watches.ts'
 export { MAX_LISTED_KEYS } from '../delivery/sessionless/calls.ts'

@@ -1,14 +1,14 @@
-// The stored format "jobs' results 1". A group's results are the records of a topic of their own, each with its job's
-// id in the header dms.id (see resultIdOf). If an id has several, as after a reset or a restore, the last one counts.
+// The stored format "jobs' results 1". A group's results are the records of a topic of their own. A result belongs to
+// one record of the queue, whose place it has in the header dms.id (see resultIdAt). If a record has several, as after
+// a reset or a restore, the last one counts.
 //
 //   value   │ version, 1 │ kind │ text in UTF-8 │
 //
 // The text of kind 0 is the result's JSON. That of kind 1 says why the result that the job had is not stored.
 
 import type { RecordInput } from '../../../protocol/records/builder.ts'
-import type { Header } from '../../../protocol/records/log-record.ts'
 import { ID_HEADER } from '../../../protocol/records/queue-headers.ts'
-import { idAt, type Place, storedId } from '../jobs/message-id.ts'
+import { idAt, type Place } from '../jobs/message-id.ts'
 
 /** Of the JSON text, in bytes. */
 export const MAX_RESULT_SIZE = 256 * 1024
@@ -36,15 +36,14 @@ export function decodeResult(value: Uint8Array): JobResult {
   return { kind, text: Buffer.from(value.buffer, value.byteOffset, value.length).toString('utf8', HEAD_SIZE) }
 }
 
-/** Stands in for a derived id, which depends on the topic's name and so changes when a queue is restored alone. */
+/**
+ * The job's own id would not do: records can share one, and a derived one changes when a queue is restored alone. The
+ * timestamp tells apart the records that have had one offset before and after a restore.
+ */
 export const resultIdAt = (place: Place): string => idAt('job-results', place)
 
-/** The id under which the result of this job is stored. */
-export const resultIdOf = (job: Place & { readonly headers: readonly Header[] }): string =>
-  storedId(job.headers) ?? resultIdAt(job)
-
-export const resultRecord = (id: string, value: Uint8Array): RecordInput => ({
+export const resultRecord = (place: Place, value: Uint8Array): RecordInput => ({
   key: null,
   value,
-  headers: [{ key: ID_HEADER, value: Buffer.from(id) }],
+  headers: [{ key: ID_HEADER, value: Buffer.from(resultIdAt(place)) }],
 })

@@ -12,10 +12,10 @@ import type { Partition } from '../../replication/partition.ts'
 import type { Encryption } from '../../security/encryption/encryption.ts'
 import type { CopySender } from '../copy/copy-sender.ts'
 import { takeAt } from '../delay/source-log.ts'
-import { readDerivedId, readStoredId, textOf } from '../jobs/message-id.ts'
+import { type Place, readDerivedId, readStoredId, textOf } from '../jobs/message-id.ts'
 import type { LockChange } from '../sessionless/calls.ts'
 import type { SharePartition } from '../share/share-partition.ts'
-import { resultIdAt, resultRecord } from './format.ts'
+import { resultRecord } from './format.ts'
 
 /** The worker gets a response after this long, and the write goes on. */
 const WAIT_MS = 10_000
@@ -26,10 +26,9 @@ export interface ResultWriterParts {
   readonly encryption: Pick<Encryption, 'inherit'>
 }
 
-interface Ids {
+interface Job {
   readonly id: string
-  readonly resultId: string
-  readonly timestamp: number
+  readonly place: Place
 }
 
 /** What the results of one partition need before their locks are judged, after which nothing may be awaited. */
@@ -37,15 +36,13 @@ export interface Prepared {
   readonly topic: string
   readonly index: number
   readonly token: string
-  /** By offset. A job whose record is gone has no id. */
-  readonly ids: ReadonlyMap<number, Ids>
+  /** By offset. A job whose record is gone is absent. */
+  readonly jobs: ReadonlyMap<number, Job>
 }
 
 export interface StoredResult {
-  readonly offset: number
   /** The job's. */
   readonly id: string
-  readonly timestamp: number
   readonly value: Uint8Array
 }
 
@@ -66,12 +63,12 @@ export class ResultWriter {
     const { copySender, encryption } = this.#parts
     const [topic, index] = [resultsName(key.groupId), entries[0]!.resultIndex]
     try {
-      const [token, ids] = await Promise.all([
+      const [token, jobs] = await Promise.all([
         copySender.issue({ topic, index }),
-        this.#idsOf(partition, entries),
+        this.#jobsOf(partition, entries),
         encryption.inherit(partition.topic, topic, index),
       ])
-      if (typeof token === 'string' && token !== NO_TOKEN) return { topic, index, token, ids }
+      if (typeof token === 'string' && token !== NO_TOKEN) return { topic, index, token, jobs }
       this.#onFailure(partition, typeof token === 'number' ? errorName(token) : 'its leader issues no tokens')
     } catch (error) {
       this.#onFailure(partition, String(error))
@@ -79,31 +76,32 @@ export class ResultWriter {
     return null
   }
 
-  async #idsOf(partition: Partition, entries: readonly LockChange[]): Promise<Map<number, Ids>> {
+  async #jobsOf(partition: Partition, entries: readonly LockChange[]): Promise<Map<number, Job>> {
     const { topic, index, log } = partition
     const offsets = entries.flatMap(({ offset }) => (offset >= 0 && offset < log.logEndOffset ? offset : []))
     const nextTurn = () => new TimeBudget(this.#parts.host, 'bulk', 'reading the ids of jobs').next()
-    const ids = await takeAt(partition, offsets, nextTurn, ({ offset, timestamp }, headers) => {
+    const jobs = await takeAt(partition, offsets, nextTurn, ({ offset, timestamp }, headers) => {
       const stored = readStoredId(headers)
       const place = { partition: index, offset, timestamp }
       const id = stored ? textOf(stored) : readDerivedId(topic, place, headers)
-      return [offset, { id, resultId: stored ? id : resultIdAt(place), timestamp }] as const
+      return [offset, { id, place }] as const
     })
-    return new Map(ids)
+    return new Map(jobs)
   }
 
   /**
    * Finishes the locked records of these successes, all or none, and resolves to an error code. Those without a result
    * take part, so that none overtakes an earlier one of its key.
    */
-  store(share: SharePartition, { ids, token, ...target }: Prepared, successes: readonly LockChange[]): Promise<number> {
+  store(share: SharePartition, prepared: Prepared, successes: readonly LockChange[]): Promise<number> {
+    const { jobs, token, ...target } = prepared
     const results = new Map<number, StoredResult>()
     const records: RecordInput[] = []
     for (const { offset, result: value } of successes) {
-      const own = ids.get(offset)
-      if (value === null || own === undefined) continue
-      results.set(offset, { offset, id: own.id, timestamp: own.timestamp, value })
-      records.push(resultRecord(own.resultId, value))
+      const job = jobs.get(offset)
+      if (value === null || job === undefined) continue
+      results.set(offset, { id: job.id, value })
+      records.push(resultRecord(job.place, value))
     }
     const copy = { ...target, batch: buildBatch({ records }), isOversized: true }
     const offsets = successes.map(({ offset }) => offset)

@@ -12,14 +12,11 @@ import { BLOCK_OFFSETS } from '../jobs/id-pages.ts'
 import { offsetAt } from '../jobs/id-search.ts'
 import { asLeader, CALL_TIMEOUT_MS, type JobParts, place, placeOf, searchAllCommitted } from '../jobs/leader.ts'
 import { decodeResult, type JobResult } from './format.ts'
-import { ReadRecentResult, RecentResults } from './recent-results.ts'
 import type { ResultWriter } from './result-writer.ts'
-import { JobsChanged, type Place, RENEWAL_MS, Watches, WatchJob } from './watches.ts'
+import { JobsChanged, type Outcome, type Place, RENEWAL_MS, Watches, WatchJob } from './watches.ts'
 
 /** While a partition has no leader that responds. */
 const RETRY_MS = 200
-/** The search that follows has time for a leader that is slower. */
-const RECENT_TIMEOUT_MS = 1000
 
 /** `sentAtMs` is only where the search begins, so a wrong clock makes it slower and no less complete. */
 const findRequest = { ...place, id: string(), sentAtMs: float64() }
@@ -31,7 +28,7 @@ export interface WatchedJob extends Place {
   readonly offset: number
 }
 
-type Wake = (id?: string, result?: JobResult) => void
+type Wake = (outcome?: Outcome) => void
 
 const keyOf = ({ groupId, topicId, index }: Place, offset: number): string => `${groupId} ${topicId} ${index} ${offset}`
 
@@ -43,20 +40,13 @@ export class Results {
 
   constructor(parts: JobParts, nodeId: number, writer: ResultWriter) {
     const { calls } = parts
-    const recent = new RecentResults(parts)
     this.#parts = parts
     this.#nodeId = nodeId
     this.#watches = new Watches(parts)
-    writer.onStored = (share, results) => {
-      this.#watches.onStored(share, results)
-      recent.add(share, results)
-    }
+    writer.onStored = (share, results) => this.#watches.onStored(share, results)
     calls.serve(FindResult, asLeader(parts, failure, this.#findHere.bind(this)))
     calls.serve(JobsChanged, ({ jobs, ...changed }) => {
-      for (const { offset, id, result } of jobs) {
-        const decoded = result === null ? undefined : decodeResult(result)
-        for (const wake of this.#waiting.get(keyOf(changed, offset)) ?? []) wake(id, decoded)
-      }
+      for (const job of jobs) for (const wake of this.#waiting.get(keyOf(changed, job.offset)) ?? []) wake(job)
       return {}
     })
   }
@@ -90,18 +80,9 @@ export class Results {
     })
   }
 
-  /** The result of a job that has ended lately, without a search. Undefined says nothing about the job. */
-  async findRecent(topic: TopicImage, groupId: string, id: string): Promise<JobResult | undefined> {
-    const ask = (leaderId: number) =>
-      this.#parts.calls.toBroker(leaderId, ReadRecentResult, { groupId, topicId: topic.id, id }, RECENT_TIMEOUT_MS)
-    const responses = await Promise.all(Array.from(new Set(topic.partitions.map(({ leader }) => leader)), ask))
-    const result = responses.find((response) => response?.result)?.result
-    return result ? decodeResult(result) : undefined
-  }
-
   /**
-   * Resolves to the result of the job with this id as soon as that is stored. Resolves to undefined if the record has
-   * ended in another way or earlier, if its topic is gone, after `waitMs`, and when the signal aborts.
+   * Resolves to the record's result as soon as that is stored, provided that the record has this id. Resolves to
+   * undefined if it has ended in another way or long ago, if its topic is gone, after `waitMs`, and on the signal.
    */
   async wait(job: WatchedJob, id: string, waitMs: number, signal: AbortSignal): Promise<JobResult | undefined> {
     const { host, metadata, calls } = this.#parts
@@ -110,8 +91,8 @@ export class Results {
     const waiters = this.#waiting.getOrInsertComputed(key, () => new Set())
     let woken = Promise.withResolvers<void>()
     let result: JobResult | undefined
-    const wake: Wake = (storedId, stored) => {
-      if (storedId === id) result ??= stored
+    const wake: Wake = (outcome) => {
+      if (outcome?.id === id && outcome.result !== null) result ??= decodeResult(outcome.result)
       woken.resolve()
     }
     const onAbort = () => wake()
@@ -124,7 +105,10 @@ export class Results {
         if (leaderId === undefined) break
         woken = Promise.withResolvers()
         const watch = await calls.toBroker(leaderId, WatchJob, { ...job, watcherId: this.#nodeId }, RENEWAL_MS)
-        if (watch?.hasEnded) break
+        if (watch?.hasEnded) {
+          wake(watch)
+          break
+        }
         const pauseMs = watch?.errorCode === ErrorCode.NONE ? RENEWAL_MS : RETRY_MS
         await within(host.timers, Math.max(1, Math.min(pauseMs, leftMs())), woken.promise, undefined)
       }

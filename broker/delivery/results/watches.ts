@@ -9,7 +9,8 @@ import { type Body, privateCall } from '../../network/peers/private-calls.ts'
 import type { CancelledRecords } from '../cancel/cancelled-records.ts'
 import type { JobParts } from '../jobs/leader.ts'
 import type { SharePartition, ShareWaiter } from '../share/share-partition.ts'
-import type { StoredResults } from './result-writer.ts'
+import { RecentResults } from './recent-results.ts'
+import type { StoredResult, StoredResults } from './result-writer.ts'
 
 /** A watch lasts for twice as long, at least. */
 export const RENEWAL_MS = 5000
@@ -20,38 +21,49 @@ const V0 = versions(0, 0, { flexible: 0 })
 const place = { groupId: string(), topicId: uuid(), index: int32() }
 export type Place = Body<typeof place>
 
+/** The id is that of the result's job, and empty without a result. */
+const outcome = { id: string(), result: bytes({ nullable: true }) }
+export type Outcome = Body<typeof outcome>
+const outcomeOf = (stored?: StoredResult): Outcome => ({ id: stored?.id ?? '', result: stored?.value ?? null })
+
 const watchRequest = { ...place, offset: float64(), watcherId: int32() }
-/** Unless the job has ended, the watcher gets one JobsChanged when it may have. */
-export const WatchJob = privateCall('WatchJob', V0, watchRequest, { errorCode: int16(), hasEnded: bool() })
+/** Unless the job has ended, the watcher gets one JobsChanged when it may have. Only a recent result is included. */
+export const WatchJob = privateCall('WatchJob', V0, watchRequest, { errorCode: int16(), hasEnded: bool(), ...outcome })
+const failure = (errorCode: number) => ({ errorCode, hasEnded: false, ...outcomeOf() })
 
 /** A job with a result is done. For any other, the watcher has to ask again. */
-const changes = { ...place, jobs: array({ offset: float64(), id: string(), result: bytes({ nullable: true }) }) }
+const changes = { ...place, jobs: array({ offset: float64(), ...outcome }) }
 export const JobsChanged = privateCall('JobsChanged', V0, changes, {})
 
 export class Watches {
   readonly #parts: JobParts
+  readonly #recent: RecentResults
   readonly #watched = new Map<SharePartition | CancelledRecords, WatchedPartition>()
 
   constructor(parts: JobParts) {
     this.#parts = parts
+    this.#recent = new RecentResults(parts)
     parts.calls.serve(WatchJob, async ({ offset, watcherId, ...place }) => {
-      const watched = await (place.groupId === DELAYED ? this.#inInlet(place) : this.#inGroup(place))
-      if (typeof watched === 'number') return { errorCode: watched, hasEnded: false }
-      return { errorCode: ErrorCode.NONE, hasEnded: !watched.watch(offset, watcherId) }
+      const share = place.groupId === DELAYED ? null : await parts.partitions.open(place, place.index)
+      if (typeof share === 'number') return failure(share)
+      const watched = share === null ? await this.#inInlet(place) : this.#inGroup(share, place)
+      if (typeof watched === 'number') return failure(watched)
+      const hasEnded = !watched.watch(offset, watcherId)
+      const recent = hasEnded && share !== null ? await this.#recent.find(share, offset) : undefined
+      return { errorCode: ErrorCode.NONE, hasEnded, ...outcomeOf(recent) }
     })
   }
 
   onStored(share: SharePartition, results: StoredResults): void {
     this.#watched.get(share)?.notify(results.keys(), results)
+    this.#recent.add(share, results)
   }
 
   close(): void {
     for (const watched of this.#watched.values()) watched.close()
   }
 
-  async #inGroup(place: Place): Promise<WatchedPartition | number> {
-    const share = await this.#parts.partitions.open(place, place.index)
-    if (typeof share === 'number') return share
+  #inGroup(share: SharePartition, place: Place): WatchedPartition | number {
     if (share.records === null) return share.errorCode
     share.followLogStart()
     const cancelled = this.#parts.shares.cancelledIn(share.partition)
@@ -117,8 +129,7 @@ class WatchedPartition implements ShareWaiter {
     const byWatcher = new Map<number, Body<typeof changes>['jobs']>()
     for (const offset of offsets) {
       for (const watcherId of this.#watches.get(offset)?.watcherIds ?? []) {
-        const { id = '', value = null } = results?.get(offset) ?? {}
-        byWatcher.getOrInsert(watcherId, []).push({ offset, id, result: value })
+        byWatcher.getOrInsert(watcherId, []).push({ offset, ...outcomeOf(results?.get(offset)) })
       }
       this.#watches.delete(offset)
     }

@@ -148,7 +148,7 @@ function persistResults(
 ): Promise<void> | null {
   if (prepared === undefined) return null
   const successes = [...acknowledged.values()].flat().filter(({ entry }) => entry.isSuccess)
-  if (!successes.some(({ entry }) => entry.result !== null && prepared.ids.has(entry.offset))) return null
+  if (!successes.some(({ entry }) => entry.result !== null && prepared.jobs.has(entry.offset))) return null
   for (const [memberId, applied] of acknowledged) {
     acknowledged.set(
       memberId,

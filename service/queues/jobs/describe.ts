@@ -27,6 +27,10 @@ interface InGroup {
   readonly record: ConsumedRecord | undefined
   /** The record for which an open job has its status. */
   readonly open?: ConsumedRecord | undefined
+  /** The job has further records, so the end of that one need not be the job's. */
+  readonly hasOthers?: boolean
+  /** How many of the records with the id are the job's, if the later ones are known to be others. */
+  readonly ownCount?: number | undefined
   /** The job has been a dead letter, and a reset has brought it back. */
   readonly isReplayed?: boolean
 }
@@ -70,7 +74,8 @@ async function examine(lookup: Lookup, queue: Queue, groups: readonly Group[]) {
     located = { ...located, ...(hasMore && all), isComplete: all.isComplete }
     if (hasMore) found = await inGroups()
   }
-  const record = (located.records.at(-1) ?? located.delayed)?.record ?? found.find((one) => one.record)?.record
+  const own = located.records.slice(0, Math.max(1, ...found.map(({ ownCount }) => ownCount ?? Infinity)))
+  const record = (own.at(-1) ?? located.delayed)?.record ?? found.find((one) => one.record)?.record
   if (record === undefined) {
     const isComplete = located.isComplete && found.every(({ status }) => status.detail !== CUT_SHORT)
     throw isComplete ? new QueueError('unknown-job') : unavailable(CUT_SHORT)
@@ -96,7 +101,8 @@ async function inGroup(lookup: Lookup, target: QueueGroup, { records, delayed }:
   const statuses: JobStatus[] = []
   const recordOf = new Map<JobStatus, ConsumedRecord>()
   let isReplayed = false
-  for (const { record, isCancelled: wasCancelled } of records) {
+  let ownCount: number | undefined
+  for (const [at, { record, isCancelled: wasCancelled }] of records.entries()) {
     if (skipReason(target.group, record) === 'other group') continue
     const isCancelled = async (isFresh: boolean) => wasCancelled || (isFresh && (await isCancelledNow(lookup, record)))
     const findLetter = async (isWanted: (letter: ConsumedRecord) => boolean): Promise<Letters> => {
@@ -112,13 +118,19 @@ async function inGroup(lookup: Lookup, target: QueueGroup, { records, delayed }:
     recordOf.set(status, record)
     // A copy can be cancelled while a worker holds the original, and that worker may then finish the job.
     if (status !== CANCELLED || statuses.at(-1)?.state !== 'done') statuses.push(status)
+    // A record that is done has left no copy, so a later one has only borrowed an id that was made for this job.
+    if (status.state === 'done' && !isReplayed && timeOfId(lookup.id) !== null) {
+      ownCount = at + 1
+      break
+    }
   }
   if (delayed?.isCancelled) statuses.push(CANCELLED)
   else if (delayed) statuses.push({ state: 'delayed', detail: 'Not due yet.', attempts: 0, next_at: delayed.dueAtMs })
   const open = OPEN_STATES.flatMap((state) => statuses.filter((status) => status.state === state))
   const status = open[0] ?? statuses.at(-1)
   if (status === undefined) return await withoutRecord(lookup, target)
-  return { status, record: undefined, isReplayed, open: open[0] && (recordOf.get(status) ?? delayed?.record) }
+  const openRecord = open[0] && (recordOf.get(status) ?? delayed?.record)
+  return { status, record: undefined, isReplayed, ownCount, open: openRecord, hasOthers: statuses.length > 1 }
 }
 
 async function lettersOf(lookup: Lookup, target: QueueGroup, original: ConsumedRecord) {

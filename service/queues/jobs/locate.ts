@@ -69,8 +69,9 @@ export async function locate(lookup: Lookup, queue: Queue): Promise<Located> {
     const around = sentAtMs === null || dueAtMs === undefined ? window : windowsAround(dueAtMs)[stage]!
     const { records, isComplete } = await search(lookup, topic, ...around)
     const isFinal = records.length > 0 || !isComplete || stage === sent.length - 1
-    // A record that is due may have reached the topic since the inlet was searched.
-    const isMoved = records.length > 0 && isDue && !delayed?.isCancelled
+    // A record that is due may have reached the topic since the inlet was searched. An older one is another.
+    const hasDueRecord = records.some(({ record }) => record.timestamp >= (delayed?.dueAtMs ?? 0))
+    const isMoved = hasDueRecord && isDue && !delayed?.isCancelled
     if (isFinal)
       return { delayed: isMoved ? undefined : delayed, records, isComplete: isComplete && inInlet.isComplete }
   }

@@ -1,6 +1,6 @@
 // Finds the result of a job that is done, and gives results the form that the API shows.
 
-import { type JobResult, resultIdOf } from '../../../broker/api/service-port.ts'
+import { type JobResult, resultIdAt } from '../../../broker/api/service-port.ts'
 import { resultsName } from '../../../broker/metadata/derived-topics.ts'
 import { isJson } from '../../../client/records/json-scan.ts'
 import type { ConsumedRecord } from '../../../client/records/record.ts'
@@ -29,7 +29,7 @@ export async function findResult({ context, caller }: Lookup, { queue, group }: 
   if (!group.hasResults) await context.services.catalog.sync()
   if (!context.store.get(queue.id)?.groups.find(({ id }) => id === group.id)?.hasResults) return undefined
   const index = resultIndexOf(queue, job.partition)
-  const id = resultIdOf(job)
+  const id = resultIdAt(job)
   const { result } = await atLeader(context, caller, 'The result cannot be read', async () =>
     context.services.results.find(topicImage(context, resultsName(group.id)), index, id, Number(job.timestamp)),
   )

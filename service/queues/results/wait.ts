@@ -1,7 +1,7 @@
 // Waits for a job to end in one group. It finds the job's record, and the leader of that record's partition says when
 // there is more to know. A job that is delayed or redriven has several records, which are watched one after another.
 
-import { DELAYED, timeOfId } from '../../../broker/api/service-port.ts'
+import { DELAYED } from '../../../broker/api/service-port.ts'
 import { Backoff } from '../../../host/scheduling/backoff.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import type { ProjectCaller } from '../../caller.ts'
@@ -40,22 +40,15 @@ export async function waitForJob(
   const topic = topicImage(context, topicOf(target.queue))
   const sent = context.recentSends.placeOf(id)
   if (sent?.topicId === topic.id) {
-    const result = await results.wait(
-      { ...sent, groupId: target.group.id },
-      id,
-      Math.min(waitMs, HINTED_WAIT_MS),
-      signal,
-    )
+    // Even a call that does not want to wait asks the leader once.
+    const hintedMs = Math.max(1, Math.min(waitMs, HINTED_WAIT_MS))
+    const result = await results.wait({ ...sent, groupId: target.group.id }, id, hintedMs, signal)
     caller.confirm()
     if (result !== undefined) return doneWith(result)
   }
   const backoff = new Backoff(IN_TRANSIT)
   for (let watched = ''; ;) {
-    // A Kafka producer may give an id of its own to a further job.
-    const recent = timeOfId(id) === null ? undefined : await results.findRecent(topic, target.group.id, id)
-    caller.confirm()
-    if (recent !== undefined) return doneWith(recent)
-    const { status, open } = await describeInGroup({ context, caller, id }, target)
+    const { status, open, hasOthers } = await describeInGroup({ context, caller, id }, target)
     caller.confirm()
     const leftMs = endMs - host.clock.monotonic()
     if (open === undefined || leftMs <= 0 || signal.aborted) return status
@@ -71,6 +64,6 @@ export async function waitForJob(
     watched = JSON.stringify(job)
     const result = await results.wait(job, id, Math.min(endMs - host.clock.monotonic(), dueInMs), signal)
     caller.confirm()
-    if (result !== undefined) return doneWith(result)
+    if (result !== undefined && !hasOthers) return doneWith(result)
   }
 }

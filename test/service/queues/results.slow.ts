@@ -5,9 +5,11 @@ import { loadOperatorCalls } from '../../../broker/api/handlers/cluster/milena-c
 import { BROKER } from '../../../broker/api/local-client/local-client.ts'
 import { STANDARD_AUTHORIZER } from '../../../broker/config/authorizer-settings.ts'
 import { replicationDefaults } from '../../../broker/config/local-cluster.ts'
+import { recordsAt } from '../../../broker/delivery/delay/source-log.ts'
 import { messageIdOf } from '../../../broker/delivery/jobs/message-id.ts'
 import { encodeResult, MAX_RESULT_SIZE, resultRecord } from '../../../broker/delivery/results/format.ts'
 import { resultsName } from '../../../broker/metadata/derived-topics.ts'
+import { AdvanceBarrier } from '../../../broker/tiering/points/calls.ts'
 import { callBackups, restoreQueue } from '../../../client/admin/backups.ts'
 import { alterConfigs, topicResource } from '../../../client/admin/configs.ts'
 import { readChunks } from '../../../client/records/reader.ts'
@@ -371,8 +373,10 @@ await t.test('on three nodes', async (t) => {
 })
 
 await t.test('a wait for a recent job makes no search, and a later one reads few of the other results', async (t) => {
-  const { cluster, jobs, ack } = await start(1)
-  const { queue, group, groupId } = await cluster.createQueue({ queue_mode: 'FIFO' })
+  const { cluster, jobs, ack, finish } = await start(1)
+  const created = await cluster.createQueue({ queue_mode: 'FIFO' })
+  const { queue, group, groupId } = created
+  await finish(created, { result: 'first' })
   const ids: string[] = []
   const resultOf = (at: number) => `${at} `.padEnd(1000, 'x')
   while (ids.length < 2500) {
@@ -397,20 +401,101 @@ await t.test('a wait for a recent job makes no search, and a later one reads few
   const reads = t.capture(log, 'read', log.read)
   for (const at of sample) {
     t.equal((await jobs.status(queue, ids[at]!)).result, resultOf(at))
-    t.strictSame([...new Set(reads().map(({ args: [offset] }) => offset))], [at])
+    t.strictSame([...new Set(reads().map(({ args: [offset] }) => offset))], [at + 1])
   }
 })
 
-await t.test('a wait does not end with the result of a later record that has the id of its job', async (t) => {
-  const { cluster, jobs, ack, beginWait } = await start(1)
-  const { queue, group, topic } = await cluster.createQueue({})
-  const [id] = await jobs.send(queue, { body: 1, delay_time: HOUR_MS })
-  await jobs.wait(1000)
-  const twin = { ...PLAIN, headers: [{ key: 'dms.id', value: Buffer.from(id!) }] }
-  await cluster.complete(cluster.nodes.services(1).producer.send(topic, 0, [twin]))
-  const [{ handler }] = await jobs.receive(group, 1)
-  t.equal((await ack(group, [{ handler, status: 'success', result: 'twin' }])).body.success, 1)
-  await t.resolves(beginWait(group, id!))
+await t.test('records that share an id', async (t) => {
+  const { cluster, jobs, ack, finish, beginWait } = await start(1)
+  /** The records are all in one partition, and the group has results from the start. */
+  async function create() {
+    const created = await cluster.createQueue({ queue_mode: 'FIFO' })
+    const { queue, group, topic } = created
+    await finish(created, { result: 0 })
+    return {
+      ...created,
+      produce(id: string) {
+        const record = { ...PLAIN, headers: [{ key: 'dms.id', value: Buffer.from(id) }] }
+        return cluster.complete(cluster.nodes.services(1).producer.send(topic, 0, [record]))
+      },
+      async finishNext(result?: string) {
+        const [{ handler }] = await jobs.receive(group, 1)
+        await ack(group, [{ handler, status: 'success', result }])
+      },
+      async shown(id: string) {
+        const both = [await jobs.status(queue, id), await cluster.ok('GET', `${group}/jobs/${id}/wait?time_wait=0`)]
+        return both.map(({ state, result }) => [state, result])
+      },
+    }
+  }
+  const twice = (state: string, result?: string) => [
+    [state, result],
+    [state, result],
+  ]
+  async function restart() {
+    await jobs.restart()
+    await cluster.logIn()
+  }
+
+  await t.test('a job keeps its result when a later record with its id gets another', async (t) => {
+    for (const pauseMs of [0, 1000]) {
+      const { queue, produce, finishNext, shown } = await create()
+      const [id] = await jobs.send(queue, { body: 'own' })
+      await jobs.wait(pauseMs)
+      await produce(id!)
+      await finishNext('own')
+      t.strictSame(await shown(id!), twice('done', 'own'))
+      await finishNext('twin')
+      t.strictSame(await shown(id!), twice('done', 'own'))
+      t.equal((await cluster.ok('GET', jobPath(queue, id!))).message.body, 'own')
+      await restart()
+      t.strictSame(await shown(id!), twice('done', 'own'))
+    }
+  })
+
+  await t.test("a producer's own id names its latest record, which inherits no result", async (t) => {
+    const { group, produce, finishNext, shown } = await create()
+    await produce('mine')
+    await produce('mine')
+    const end = await beginWait(group, 'mine')
+    await finishNext('first')
+    await finishNext('second')
+    t.equal((await end()).body.result, 'second')
+    t.strictSame(await shown('mine'), twice('done', 'second'))
+    await produce('mine')
+    await finishNext()
+    t.strictSame(await shown('mine'), twice('done'))
+  })
+
+  await t.test('a record with the id of a delayed job does not end a wait while that job is held', async (t) => {
+    for (const pauseMs of [0, 1000]) {
+      const { queue, group, produce, finishNext, shown } = await create()
+      const [id] = await jobs.send(queue, { body: 'own', delay_time: 20_000 })
+      await jobs.wait(pauseMs)
+      await produce(id!)
+      await finishNext('twin')
+      t.strictSame(await shown(id!), twice('delayed'))
+      // The job is due for a while before it reaches the queue's topic.
+      const { privateCalls } = cluster.nodes.services(1)
+      const toBroker = privateCalls.toBroker.bind(privateCalls)
+      const gate = Promise.withResolvers<void>()
+      privateCalls.toBroker = async (to, call, ...rest) => {
+        if (call.name === 'AppendMoved') await gate.promise
+        return await toBroker(to, call, ...rest)
+      }
+      const end = await beginWait(group, id!)
+      await jobs.wait(20_000)
+      t.strictSame(await shown(id!), twice('delayed'))
+      gate.resolve()
+      await jobs.wait(1500)
+      await finishNext('own')
+      // Once the inlet has forgotten the job, nothing tells the two records apart.
+      const { message } = await cluster.ok('GET', jobPath(queue, id!))
+      const result = message.body === 'own' ? 'own' : 'twin'
+      t.equal((await end()).body.result, result)
+      t.strictSame(await shown(id!), twice('done', result))
+    }
+  })
 })
 
 await t.test('only those who may consume from the group see its results and progress', async (t) => {
@@ -502,6 +587,38 @@ await t.test('results are encrypted, backed up and restored as their queue is', 
   t.strictSame(cluster.nodes.filesWith(1, 'P SECRET').concat(cluster.nodes.filesWith(1, 'NEW SECRET')), [])
 })
 
+await t.test("a queue takes results after a restore from the moment of its group's first result", async (t) => {
+  const { 'milena.encryption.key.file': _, ...bucket } = TIERING
+  for (const hasTopic of [false, true]) {
+    const { cluster, jobs, finish, asOperator } = await start(1, { ...bucket, 'milena.backup.enable': 'true' })
+    const { queue, group, groupId } = await cluster.createQueue({ name: 'mail' })
+    await jobs.send(queue, { body: 1 })
+    const message = [{ handler: (await jobs.receive(group))[0]!.handler, status: 'success', result: 1 }]
+    await cluster.complete(callBackups(asOperator(), 'take'))
+    const { catalog, metadata, privateCalls } = cluster.nodes.services(1)
+    // Without a term the reconciler creates nothing.
+    const term = t.capture(catalog, 'term', hasTopic ? catalog.term : () => null)
+    const toBroker = privateCalls.toBroker.bind(privateCalls)
+    let acknowledged: Promise<unknown> | undefined
+    privateCalls.toBroker = async (to, call, ...rest) => {
+      if (call.name === AdvanceBarrier.name) {
+        acknowledged ??= cluster.begin('POST', `${group}/ack`, { message })
+        await acknowledged
+      }
+      return await toBroker(to, call, ...rest)
+    }
+    await cluster.complete(callBackups(asOperator(), 'take'))
+    t.equal(metadata.image.topics.byName(resultsName(groupId)) !== undefined, hasTopic)
+    term.restore()
+    const request = { queue: 'mail', project: null, name: 'back', point: null, acceptsGaps: true, validateOnly: false }
+    await cluster.complete(restoreQueue(asOperator(), request))
+    await jobs.wait(20_000)
+    const back = { queue: '/queues/back', group: '/queues/back/groups/a' }
+    await jobs.drain(back.group)
+    t.equal((await jobs.status(back.queue, await finish(back, { result: 2 }))).result, 2)
+  }
+})
+
 await t.test("a queue's own choice of backups holds for its results", async (t) => {
   const { 'milena.encryption.key.file': _, ...bucket } = TIERING
   const { cluster, jobs, finish, asOperator } = await start(1, { ...bucket, 'milena.backup.enable': 'true' })
@@ -571,7 +688,9 @@ await t.test('a topic that had the name before the first result gives no results
   const topics = [{ name, numPartitions: 3, replicationFactor: 1, assignments: [], configs: [] }]
   await cluster.complete(asOperator().send('CreateTopics', { topics, timeoutMs: 5000, validateOnly: false }))
   const id = await finish(created, {})
-  const forged = resultRecord(id, encodeResult({ kind: 'json', text: '"FORGED"' }))
+  const partition = cluster.nodes.services(1).replicas.partition(created.topic, 0)!
+  const [job] = await cluster.complete(recordsAt(partition, [0], async () => {}))
+  const forged = resultRecord({ ...job!, partition: 0 }, encodeResult({ kind: 'json', text: '"FORGED"' }))
   const client = await cluster.nodes.connect(1)
   for (const index of [0, 1, 2]) await client.produce(name, buildBatch({ records: [forged] }), { index })
   t.strictSame(Object.keys(await cluster.ok('GET', `${group}/jobs/${id}/wait`)), ['state', 'detail'])
