@@ -1,3 +1,5 @@
+// Simulated nodes with limited groups and their workers.
+
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import type { GroupLimits } from '../../../protocol/group-limits.ts'
 import { ShareMember } from '../../broker/delivery/share/harness.ts'
