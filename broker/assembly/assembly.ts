@@ -181,7 +181,7 @@ async function startParts(
   await refuseOldBrokers(node, control, replication.router)
   refuseIgnoredRestore(node, control)
   if (node.config.role.isControllerOnly) {
-    markDirectories(node, storage)
+    markDirectories(node, storage, control)
     await expireSetAside(node, storage, control)
     return { ...(await serveAsController(node, storage, ports, control, http)), httpListeners }
   }
@@ -195,7 +195,7 @@ async function startParts(
     return null
   }
   const awaitVotes = holdWhileAlone(node, control, replication.calls)
-  markDirectories(node, storage)
+  markDirectories(node, storage, control)
   await register(storage, control, replication)
   if (controller !== null && !(await ownership.standAlone(node, control, controller))) return null
   if (restoresState(node, control)) {

@@ -6,13 +6,20 @@
 
 import { asDiskError } from '../../host/disk.ts'
 import { markUpgraded, UPGRADED_NOTICE } from '../../storage/directory/meta-properties.ts'
-import { OLDEST_PEER } from '../metadata/features.ts'
+import type { ControlPlane } from '../controller/backends/control-plane.ts'
+import { OLDEST_PEER, predates } from '../metadata/features.ts'
 import type { NodeSetup } from './setup.ts'
 import type { LogStorage } from './storage.ts'
 
 /** Throws DiskError if no directory could be marked. One is enough to stop a start of 0.8. */
-export function markDirectories(node: NodeSetup, { environment, directories }: LogStorage): void {
-  let isUpgraded = false
+export function markDirectories(
+  node: NodeSetup,
+  { environment, directories }: LogStorage,
+  control: ControlPlane,
+): void {
+  const previous = control.metadata.image.brokers.get(node.nodeId)
+  // Such a broker's directories may have the mark already: they are new, or a start has ended before it logged.
+  let isUpgraded = previous !== undefined && predates(previous, 'upgradedDirectories')
   const errors = directories.flatMap(({ path }) => {
     try {
       const mark = () => markUpgraded(environment.host.disk, path)

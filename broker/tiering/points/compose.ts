@@ -8,7 +8,7 @@
 //   no forwarder's progress    ──▶ a partition stays if its saved inlet has records, which would be released again
 //
 // So every snapshot has the transactions of one complete barrier, and no position that is ahead of its records.
-// Cancellations are no positions: they are saved whenever their partition's records are.
+// Cancellations are no positions: a partition with newer records also gets those that the barrier has read.
 
 import type { Coroutine } from '../../../host/scheduling/coroutines.ts'
 import { isKafkaInternalTopic, MOVES_TOPIC } from '../../../protocol/internal-topics.ts'
@@ -169,12 +169,12 @@ function* partial({ image, reports }: ClusterBarrier, logs: readonly Part[], kno
     const hasTransactions = before?.hasOpenTransaction || transactionalEnd > (before?.endOffset ?? 0)
     const isNewer = newer !== undefined && !hasTransactions
     hasAllRecords &&= isNewer && !part.isMissing
-    candidates.push({ part, before, next: isNewer ? newer : before })
+    candidates.push({ part, before, isNewer, next: isNewer ? newer : before })
     yield
   }
   const renewedKeys = new Set<string>()
   const dropsUnread = yield* unreadTest(known)
-  for (const { part, before, next } of candidates) {
+  for (const { part, before, isNewer, next } of candidates) {
     const isView = viewSourceOf(image.configs, part.topic) !== null
     const lacksProgress = next?.moves === undefined && hasSavedDelays(image, previous, part)
     const needsPositions = isView || lacksProgress || (before !== undefined && dropsUnread(part, before, next!))
@@ -183,7 +183,7 @@ function* partial({ image, reports }: ClusterBarrier, logs: readonly Part[], kno
     // The earlier progress belongs to the inlet that stays.
     const moves = hasAllRecords || chosen?.moves ? undefined : before?.moves
     if (chosen !== undefined) partitions[part.key] = moves ? { ...chosen, moves } : chosen
-    if (chosen !== undefined && chosen === part.saved) renewedKeys.add(part.key)
+    if (isNewer && !isAhead) renewedKeys.add(part.key)
     yield
   }
   const isSame = new Set(
