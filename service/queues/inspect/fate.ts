@@ -73,8 +73,11 @@ interface Evidence {
   /** With `isFresh`, the result must not be older than this call. */
   isCancelled(isFresh: boolean): Promise<boolean>
   findLetter(isWanted: (letter: ConsumedRecord) => boolean): Promise<Letters>
-  /** The status of a job that is done with a result; undefined if it has none. */
-  findResult?(): Promise<JobStatus | undefined>
+  /**
+   * The status of a job that is done with a result; undefined if it has none. With `mayBeOutdated`, the
+   * record may have run again since that result, and ended in another way.
+   */
+  findResult?(mayBeOutdated: boolean): Promise<JobStatus | undefined>
 }
 
 /** The record's status under the names of fates. `maySeeLetters`: the caller may read the group's dead letters. */
@@ -134,7 +137,9 @@ export async function statusOfRecord(
   const removals = decodeRemovals(deliveries.removals)
   const removed = removals?.ranges.find(({ firstOffset, lastOffset }) => firstOffset <= offset && offset <= lastOffset)
   // A result also shows how the job has ended where the group has forgotten that.
-  const orResult = async (status: JobStatus) => (deliveries.hasResults && (await findResult?.())) || status
+  const wasReset = removals !== undefined && isResetSince(removals, offset, 0)
+  const orResult = async (status: JobStatus) =>
+    (deliveries.hasResults && (await findResult?.(wasReset && status !== DONE))) || status
   // The end of a job is stored a moment after its result, and a reset in between takes the job for open.
   if (removed?.cause === 'reset') return await orResult(REMOVED.reset)
   if (removed !== undefined && removed.cause !== 'unknown') return REMOVED[removed.cause]

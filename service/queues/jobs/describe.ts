@@ -31,7 +31,7 @@ interface InGroup {
   readonly hasOthers?: boolean
   /** How many of the records with the id are the job's, if the later ones are known to be others. */
   readonly ownCount?: number | undefined
-  /** The job has been a dead letter, and a reset has brought it back. */
+  /** A reset has brought the job back, and one of its runs may have left a dead letter. */
   readonly isReplayed?: boolean
 }
 
@@ -113,7 +113,10 @@ async function inGroup(lookup: Lookup, target: QueueGroup, { records, delayed }:
     const status = await statusOfRecord(context, target, record, {
       isCancelled,
       findLetter,
-      findResult: () => findResult(lookup, target, record),
+      findResult: (mayBeOutdated) => {
+        isReplayed ||= mayBeOutdated
+        return findResult(lookup, target, record)
+      },
     })
     recordOf.set(status, record)
     // A copy can be cancelled while a worker holds the original, and that worker may then finish the job.

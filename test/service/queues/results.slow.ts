@@ -733,6 +733,22 @@ await t.test('a wait tells how its job has ended to a caller who may not read de
   })
 })
 
+await t.test("a redriven job has its last run's result, also for a caller who may not read dead letters", async (t) => {
+  const { cluster, jobs, ack, finish } = await start(1)
+  const created = await cluster.createQueue(LETTERS)
+  const { queue, group } = created
+  const id = await finish(created, { result: 'first' })
+  await jobs.reset(group)
+  await jobs.answer(group, (await jobs.receive(group))[0]!, 'reject')
+  await jobs.redrive(group)
+  const [{ handler }] = await jobs.receive(group, 1)
+  await ack(group, [{ handler, status: 'success', result: 'last' }])
+  const policies = [{ effect: 'Deny', users: ['admin'], actions: ['DMS:ConsumeDeadLetters'] }]
+  await cluster.ok('PUT', `${queue}/policies`, { policies })
+  t.has(await jobs.status(queue, id), { state: 'done', result: 'last' })
+  t.has(await cluster.ok('GET', `${group}/jobs/${id}/wait`), { state: 'done', result: 'last' })
+})
+
 await t.test('results count in the quota, and a job ends even when they have no room', async (t) => {
   const { cluster, jobs, ack } = await start(1, { [STORAGE_QUOTA]: '200000' })
   const { queue, group } = await cluster.createQueue({})
