@@ -4,7 +4,13 @@
 import { ClientError } from '../../../client/errors.ts'
 import type { ConsumedRecord } from '../../../client/records/record.ts'
 import { RESETS_HEADER } from '../../../protocol/records/queue-headers.ts'
-import { decodeRemovals, isResetSince, MAX_RESET_COUNT, type RemovalCause } from '../../../protocol/share-removals.ts'
+import {
+  decodeRemovals,
+  isResetSince,
+  MAX_RESET_COUNT,
+  type RemovalCause,
+  type Removals,
+} from '../../../protocol/share-removals.ts'
 import { ServiceError } from '../../errors.ts'
 import type { QueueGroup } from '../access.ts'
 import { cancelledTest } from '../cancel.ts'
@@ -20,7 +26,7 @@ import {
   openStatus,
   unknownStatus,
 } from '../jobs/states.ts'
-import { headerText } from '../message-format.ts'
+import { headerText, originOf } from '../message-format.ts'
 import { deadLetterRetentionMs } from '../reconcile/resources.ts'
 import { expiryMsOf } from '../settings.ts'
 import { deliveryOf, groupState, isOpen, runAt, shareState, skipReason } from './delivery-state.ts'
@@ -63,6 +69,8 @@ const FILTERED: Readonly<Record<'other group' | 'labels', JobStatus>> = {
 }
 
 export const LETTERS_CUT_SHORT = unknownStatus('There are too many dead letters to search them all for it.')
+
+const UNRECORDED = unknownStatus('The group is done with it, but has no record of how it has ended.')
 
 const isFiltered = (status: JobStatus): boolean => Object.values(FILTERED).includes(status)
 
@@ -144,26 +152,33 @@ export async function statusOfRecord(
   if (removed?.cause === 'reset') return await orResult(REMOVED.reset)
   if (removed !== undefined && removed.cause !== 'unknown') return REMOVED[removed.cause]
   const ageMs = context.services.host.clock.now() - Number(record.timestamp)
-  const unrecorded = unknownStatus('The group is done with it, but has no record of how it has ended.')
   if (state !== 'acknowledged' && group.deadLetters !== null) {
-    // A letter from before a reset says nothing of the deliveries since. One of release 0.7 has no count of resets.
-    const isOfLastRun = ({ headers }: ConsumedRecord) =>
-      !removals || !isResetSince(removals, offset, Number(headerText(headers, RESETS_HEADER) ?? MAX_RESET_COUNT))
-    const found = await findLetter(isOfLastRun)
+    const found = await findLetter((letter) => isOfLastRun(letter, offset, removals))
     if (found === null) return await orResult(unknownStatus("You may not search the group's dead letters for it."))
     if (found.letter !== undefined) return await statusOfLetter(context, target, found.letter)
     if (!found.isComplete) return LETTERS_CUT_SHORT
     // Logs are deleted in segments, so a dead letter can go before its original.
-    if (ageMs >= deadLetterRetentionMs(queue)) return await orResult(unrecorded)
+    if (ageMs >= deadLetterRetentionMs(queue)) return await orResult(UNRECORDED)
   }
   if (group.isBroadcast) return unknownStatus('Each subscriber of a broadcast group has a position of its own.')
-  if (removals !== undefined) return await orResult(removed || offset < removals.knownOffset ? unrecorded : DONE)
+  if (removals !== undefined) return await orResult(removed || offset < removals.knownOffset ? UNRECORDED : DONE)
   // An ordinary consumer group keeps no removals.
   const mayHaveExpired = ageMs >= expiryMsOf(queue)
-  return mayHaveExpired ? unrecorded : { state: 'done', detail: 'Acknowledged, unless a reset has skipped it.' }
+  return mayHaveExpired ? UNRECORDED : { state: 'done', detail: 'Acknowledged, unless a reset has skipped it.' }
 }
 
-export async function statusOfLetter(context: QueueContext, target: QueueGroup, letter: ConsumedRecord) {
+/** A letter from before a reset says nothing of the deliveries since. One of release 0.7 has no count of resets. */
+const isOfLastRun = ({ headers }: ConsumedRecord, offset: number, removals: Removals | undefined): boolean =>
+  !removals || !isResetSince(removals, offset, Number(headerText(headers, RESETS_HEADER) ?? MAX_RESET_COUNT))
+
+/** The status of a job whose record has been deleted, by its last dead letter. */
+export async function statusWithoutRecord(context: QueueContext, target: QueueGroup, letter: ConsumedRecord) {
+  const { partition, message_offset: offset } = originOf(letter)
+  const removals = partition < 0 ? undefined : decodeRemovals((await groupState(context, target, partition)).removals)
+  return isOfLastRun(letter, offset, removals) ? await statusOfLetter(context, target, letter) : UNRECORDED
+}
+
+async function statusOfLetter(context: QueueContext, target: QueueGroup, letter: ConsumedRecord) {
   const offset = Number(letter.offset)
   const deliveries = await shareState(context, deadLettersOf(context, target), 0, runAt(offset))
   return letterStatus(letter, isOpen(deliveryOf(deliveries, offset)) ? offset : null)

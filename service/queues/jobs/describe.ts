@@ -11,7 +11,7 @@ import type { QueueContext } from '../context.ts'
 import { type Group, type Queue, topicOf } from '../definition.ts'
 import { QueueError } from '../errors.ts'
 import { skipReason } from '../inspect/delivery-state.ts'
-import { isCancellable, LETTERS_CUT_SHORT, type Letters, statusOfLetter, statusOfRecord } from '../inspect/fate.ts'
+import { isCancellable, LETTERS_CUT_SHORT, type Letters, statusOfRecord, statusWithoutRecord } from '../inspect/fate.ts'
 import { originOf } from '../message-format.ts'
 import { findResult } from '../results/read.ts'
 import { type Found, isCancelledNow, type Located, type Lookup, locate, search } from './locate.ts'
@@ -153,7 +153,7 @@ async function withoutRecord(lookup: Lookup, target: QueueGroup): Promise<InGrou
   if (found?.isComplete === false) return { status: unknownStatus(CUT_SHORT), record: undefined }
   const record = found?.records.at(-1)?.record
   if (record === undefined) return { status: unknownStatus("The queue no longer has the group's message."), record }
-  return { status: await statusOfLetter(lookup.context, target, record), record }
+  return { status: await statusWithoutRecord(lookup.context, target, record), record }
 }
 
 const mayReadLetters = ({ context, caller }: Lookup, queue: Queue, group: Group): boolean =>

@@ -86,6 +86,16 @@ await t.test('a cancellation holds for a dead letter that outlives its message',
   t.strictSame(await drain(group), [2])
 })
 
+await t.test('a dead letter that outlives its message says nothing of a run after a reset', async (t) => {
+  const { queue, group } = await cluster.createQueue({ ...LETTERS, ...SHORT, partition_count: 1 })
+  const [finished, dead] = await send(queue, { body: 1 }, { body: 2 })
+  await rejectAll(group)
+  await reset(group)
+  for (const job of await receive(group)) await answer(group, job, job.message.body === 1 ? 'success' : 'reject')
+  await wait(DELETED_MS)
+  t.strictSame([(await status(queue, finished)).state, (await status(queue, dead)).state], ['unknown', 'dead'])
+})
+
 await t.test('a dead letter that outlives its message is found although its id has a wrong time', async (t) => {
   const { queue, group, topic } = await cluster.createQueue({ ...LETTERS, ...SHORT })
   const id = 'ffffffff-ffff-7fff-8fff-ffffffffffff'
