@@ -82,7 +82,7 @@ export async function acquire(
   }
   const saves = shares.map(async (share, at) => {
     if (typeof share === 'number') return []
-    const errorCode = await saveDeliveries(host.timers, share, copies[at]!, lockDurationMs)
+    const errorCode = await saveDeliveries(host, share, copies[at]!, lockDurationMs)
     if (errorCode === ErrorCode.NONE) return copies[at]!
     targets[at]!.errorCode = errorCode
     // The locks may be stored all the same, and the next leader would keep them for a consumer that never got them.
@@ -91,14 +91,9 @@ export async function acquire(
   })
   const records = (await Promise.all(saves)).flatMap((saved, at) => {
     const target = targets[at]!
-    const { permits, share } = target
-    if (saved.length === 0 || permits === null) return saved
-    // A short lock can end during a slow write, and another job may then have its place in the group's concurrency.
-    const hasEnded = ({ offset }: LockedRecord) => share!.records?.isHeldBy(lock.memberId, offset, now()) === false
-    const hasLostPlace = lockDurationMs > 0 && permits.owner.limits.countsLocks && saved.some(hasEnded)
-    if (!permits.isLate && !hasLostPlace) return saved
+    if (saved.length === 0 || !target.permits?.isLate) return saved
     const offsets = saved.map(({ offset }) => offset)
-    share!.giveBack(lock.memberId, offsets)
+    target.share!.giveBack(lock.memberId, offsets)
     target.errorCode = ErrorCode.REQUEST_TIMED_OUT
     return []
   })

@@ -431,15 +431,15 @@ await t.test('a delivery whose write fails or is slow is given back, and uses no
   }
 })
 
-await t.test('a job whose lock has ended during a slow write is not handed out', async (t) => {
+await t.test('a write that outlasts a lock hands out no job, and uses neither an attempt nor a start', async (t) => {
   const { timers } = one.cluster.nodes.simulation.node('workers').host
-  const { queue, group } = await one.limited({ concurrency: 1 }, { partition_count: 1 })
+  const { queue, group } = await one.limited({ concurrency: 1, rate: '1/d' }, { partition_count: 1, max_attempts: 1 })
   await one.jobs.send(queue, ...jobsOf('a', 1))
   const writes = t.capture(SharePartition.prototype, 'saveLocks', () => sleep(timers, 1500).then(() => ErrorCode.NONE))
   t.strictSame((await one.cluster.call('GET', `${group}/messages?lock_seconds=1`)).body?.[0], undefined)
   t.ok(writes().length >= 1)
   writes.restore()
-  t.equal((await one.cluster.receive(group, 'time_wait=10')).length, 1)
+  t.has(await one.cluster.receive(group, 'time_wait=10'), [{ delivery_count: 1 }])
 })
 
 await t.test('a pause for a time ends by itself, is never shortened, and lasts through a restart', async (t) => {
