@@ -160,6 +160,7 @@ export class Queue<Body = unknown, Result = unknown> {
         backoff,
         priorities,
         groups,
+        request_id: randomUUID(),
       })
     } catch (error) {
       if (!(error instanceof ServiceError && error.code === QUEUE_EXISTS)) throw error

@@ -86,17 +86,21 @@ export function withRanges(removals: Removals, added: readonly OffsetRange[], ca
 
 export const resetCountOf = (removals: Removals | undefined): number => removals?.resets.at(-1)?.count ?? 0
 
-export function withReset(removals: Removals, offset: number): Removals {
-  const resets = [
-    ...removals.resets.filter((one) => one.offset < offset),
-    { offset, count: resetCountOf(removals) + 1 },
-  ]
-  return { ...removals, resets: resets.slice(-MAX_RESETS) }
+/**
+ * Beyond the limit, the two lowest resets become one. That outdates the results and dead letters of the records between
+ * them, so the ends below the second become unknown.
+ */
+export function withReset(removals: Removals, offset: number, count = resetCountOf(removals) + 1): Removals {
+  const resets = [...removals.resets.filter((one) => one.offset < offset), { offset, count }]
+  if (resets.length <= MAX_RESETS) return { ...removals, resets }
+  const [lowest, next] = [resets[0]!, resets[1]!]
+  const merged = { ...removals, resets: [{ offset: lowest.offset, count: next.count }, ...resets.slice(2)] }
+  return unknownBelow(merged, next.offset)
 }
 
 /** Whether a reset after the first `count` ones has brought the record back. */
-export const isResetSince = ({ resets }: Removals, offset: number, count: number): boolean =>
-  resets.some((reset) => reset.offset <= offset && reset.count > count)
+export const isResetSince = (removals: Removals | undefined, offset: number, count: number): boolean =>
+  removals?.resets.some((reset) => reset.offset <= offset && reset.count > count) ?? false
 
 /** Without what it says of the offsets from `endOffset` on. The counts stay. */
 export function cutRemovals(removals: Removals, endOffset: number): Removals {
@@ -114,12 +118,11 @@ export function unknownBelow(removals: Removals, startOffset: number): Removals 
 }
 
 /**
- * Stands in for removals that were not saved. Nothing is known of the records that had ended, not even from a dead
- * letter, since a reset may have followed it. So this begins with a reset that is later than every such letter.
+ * For a restored state that may be older than the results and dead letters from `offset` on. It adds a reset that is
+ * later than all of those, so nothing tells any more how the `ended` records have ended.
  */
-export function unsavedRemovals(startOffset: number, ended: readonly OffsetRange[]): Removals {
-  const resets = [{ offset: 0, count: MAX_RESET_COUNT + 1 }]
-  return withRanges(unknownBelow({ ...NO_REMOVALS, resets }, startOffset), ended, 'unknown')
+export function withUnsavedResets(removals: Removals, offset: number, ended: readonly OffsetRange[]): Removals {
+  return withRanges(withReset(removals, offset, resetCountOf(removals) + MAX_RESET_COUNT + 1), ended, 'unknown')
 }
 
 const RemovalsValue = header('RemovalsValue', versions(VERSION, VERSION, { flexible: 0 }), {

@@ -23,7 +23,7 @@ export const ONLY_GROUP_HEADER = 'dms.only.group'
 export const CAUSE_HEADER = 'dms.cause'
 /** On a dead letter: the timestamp of its original. */
 export const TIMESTAMP_HEADER = '__dlq.errors.timestamp'
-/** On a dead letter: how often its group had been reset (protocol/share-removals.ts). */
+/** On a dead letter or a result: how often its group had been reset (protocol/share-removals.ts). */
 export const RESETS_HEADER = '__dlq.errors.resets'
 /** On a dead letter whose original was deleted or unreadable, with the value `true`. */
 export const CONTENT_LOST_HEADER = '__dlq.errors.content.lost'

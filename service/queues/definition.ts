@@ -63,6 +63,8 @@ export interface Queue extends StoredSettings {
   /** As in protocol/priorities.ts. Absent until priorities are first turned on. */
   readonly partitionsPerPriority?: number
   readonly createdAtMs: number
+  /** The id of the request that has created it, if that had one. */
+  readonly requestId?: string
   /** When the settings were last changed. Absent until then. */
   readonly changedAtMs?: number
   /** A de-duplication id counts only until the next purge. Absent until the first. */
@@ -74,6 +76,8 @@ export interface Queue extends StoredSettings {
    * load more ids than they have ever admitted.
    */
   readonly idsExpiredUntilMs?: number
+  /** Dead letters up to this time had expired when the retention was last changed. A longer one brings none back. */
+  readonly lettersExpiredUntilMs?: number
   /** The queues that waited for a dead letter queue of this name, and whose dead letters its creator could read. */
   readonly inheritedSourceIds?: readonly string[]
   readonly groups: readonly Group[]

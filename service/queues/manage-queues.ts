@@ -24,6 +24,7 @@ import { wantsFairness } from './fairness.ts'
 import { type NewGroup, withGroups } from './manage-groups.ts'
 import type { Action } from './policies.ts'
 import { layoutOnEnabling } from './priorities.ts'
+import { lettersExpiredUntilMs } from './reconcile/resources.ts'
 import { checkSettings, type QueueSettings, settingsOf, wholeHours } from './settings.ts'
 import { checkSqsGroup } from './sqs-group.ts'
 import { withTags } from './tags.ts'
@@ -54,7 +55,12 @@ export interface NewQueue extends QueueChange {
 }
 
 /** The queue, its groups and its tags are stored in one write. */
-export async function createQueue(context: QueueContext, caller: ProjectCaller, asked: NewQueue): Promise<Queue> {
+export async function createQueue(
+  context: QueueContext,
+  caller: ProjectCaller,
+  asked: NewQueue,
+  requestId?: string,
+): Promise<Queue> {
   const { host, config } = context.services
   const isSqs = asked.defaults === 'sqs'
   const { name, mode, defaults, groups = isSqs ? [SQS_GROUP] : [], tags = [], partitionCount, ...change } = asked
@@ -73,6 +79,7 @@ export async function createQueue(context: QueueContext, caller: ProjectCaller, 
     maxConsumeCount: hasDefaultAttempts ? ATTEMPTS.default : null,
     partitionCount: partitionCountOf(context, asked),
     createdAtMs: Math.floor(host.clock.now()),
+    ...(requestId !== undefined && { requestId }),
     groups: [],
     deletedGroups: [],
     tags: [],
@@ -85,9 +92,10 @@ export async function createQueue(context: QueueContext, caller: ProjectCaller, 
   const defined = withTags(changed(context, caller, withGroups(context, empty, groups), change), tags)
   const queue = withInheritedSources(context, caller, defined)
   const hasSqsQuota = isSqs && !config.isGiven('milena.queues.max.per.project')
-  await context.store.create(caller, queue, hasSqsQuota ? SQS_QUOTA : config.get('milena.queues.max.per.project'))
-  await applied(context, queue)
-  return queue
+  const quota = hasSqsQuota ? SQS_QUOTA : config.get('milena.queues.max.per.project')
+  const created = await context.store.create(caller, queue, quota)
+  await applied(context, created)
+  return created
 }
 
 function partitionCountOf({ services: { config } }: QueueContext, { mode, defaults, partitionCount }: NewQueue) {
@@ -137,10 +145,12 @@ export async function changeQueue(
   await context.services.catalog.sync()
   const queue = await context.access.queue(caller, 'ChangeSettings', id)
   await checkTopics(context, queue, changed(context, caller, queue, change))
+  const { clock } = context.services.host
   const stored = await redefine(context, caller, 'ChangeSettings', id, (next) => ({
     ...changed(context, caller, next, change),
     ...(change.deduplicationWindowMs !== undefined && { idsExpiredUntilMs: idsExpiredUntilMs(context, next) }),
-    changedAtMs: Math.floor(context.services.host.clock.now()),
+    ...(change.retentionMs !== undefined && { lettersExpiredUntilMs: lettersExpiredUntilMs(next, clock.now()) }),
+    changedAtMs: Math.floor(clock.now()),
   }))
   const present = context.store.get(id) ?? stored
   if (!change.hasPriorities || settingsOf(present).hasPriorities) return stored

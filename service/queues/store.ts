@@ -64,20 +64,25 @@ export class QueueStore {
     return [...this.#index.of(projectId).byName.values()].filter(({ settings }) => settings?.deadLetterQueueId != null)
   }
 
-  /** `quota` is the number of queues that the project may have. */
-  async create(caller: Creator, queue: Queue, quota: number): Promise<void> {
+  /**
+   * Resolves to `queue`, or to the one that an earlier request with its `requestId` has created. `quota` is the number
+   * of queues that the project may have.
+   */
+  async create(caller: Creator, queue: Queue, quota: number): Promise<Queue> {
     await this.#services.catalog.sync()
-    await this.#creations.run(() => this.#create(caller, queue, quota))
+    return await this.#creations.run(() => this.#create(caller, queue, quota))
   }
 
-  async #create(caller: Creator, queue: Queue, quota: number): Promise<void> {
+  async #create(caller: Creator, queue: Queue, quota: number): Promise<Queue> {
     const { catalog } = this.#services
-    const { id, projectId, name } = queue
+    const { id, projectId, name, requestId } = queue
     const plan = () => {
       caller.confirm()
       const project = catalog.get(PROJECTS, projectId)
       if (project === undefined) throw projectDeleted()
       const { byName, deletedIds } = this.#index.of(projectId)
+      const existing = this.named(projectId, name)
+      if (requestId !== undefined && existing?.requestId === requestId) return { changes: null, created: existing }
       if (byName.has(name)) {
         throw new QueueError('queue-exists', `A queue named ${name} exists already.`)
       }
@@ -90,10 +95,11 @@ export class QueueStore {
       }
       checkRoom(this.#services, projectId, queue)
       // Rewriting the project serializes this with other creations, and with the deletion of the project.
-      return { changes: [put(PROJECTS, projectId, project.value, project.revision), put(QUEUES, id, queue, ABSENT)] }
+      const changes = [put(PROJECTS, projectId, project.value, project.revision), put(QUEUES, id, queue, ABSENT)]
+      return { changes, created: queue }
     }
     const problem = 'too many queues are being created at once'
-    await changeCatalog(catalog, plan, { maxAttempts: MAX_ATTEMPTS, problem })
+    return (await changeCatalog(catalog, plan, { maxAttempts: MAX_ATTEMPTS, problem })).created
   }
 
   /** `change` gets the current definition with its next version, and runs again after a conflict. null: no change. */

@@ -33,6 +33,13 @@ t.test("a response that is not the service's is a failure of its node, in every 
   t.strictSame(await Promise.all(calls), Array(FOREIGN.length).fill([true, 'cancelled', 'done', 7]))
 })
 
+t.test('only the call that has created a queue says so, also if its response was lost', async (t) => {
+  let count = 0
+  const urls = await newProxy(() => (++count === 1 ? 'lose the response' : 'pass'))
+  const queue = new Queue('created-once', { connection: { ...connection, urls } })
+  t.strictSame([await queue.create(), await queue.create()], [true, false])
+})
+
 t.test('a client leaves a node whose proxy has no route', async (t) => {
   const { name } = await newQueue()
   const counts = Array.from({ length: 8 }, async () => {

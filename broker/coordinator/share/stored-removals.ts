@@ -16,7 +16,8 @@ export function afterReset(state: ShareState | undefined, startOffset: number, e
   const before = state ?? { startOffset: 0, batches: [] }
   const removals = state?.removals ?? unknownBelow(NO_REMOVALS, before.startOffset)
   const offset = Math.max(0, startOffset)
-  const kept = cutRemovals(state === undefined ? removals : withReset(removals, offset), offset)
+  const bringsBack = offset < before.startOffset || before.batches.some(({ lastOffset }) => offset <= lastOffset)
+  const kept = cutRemovals(bringsBack ? withReset(removals, offset) : removals, offset)
   return { ...withRanges(kept, openRanges(before, startOffset), 'reset'), exemptOffset }
 }
 

@@ -7,6 +7,7 @@ import { within } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { buildBatch, type RecordInput } from '../../../protocol/records/builder.ts'
 import { NO_TOKEN } from '../../../protocol/share-record-state.ts'
+import { resetCountOf } from '../../../protocol/share-removals.ts'
 import { resultsName } from '../../metadata/derived-topics.ts'
 import type { Partition } from '../../replication/partition.ts'
 import type { Encryption } from '../../security/encryption/encryption.ts'
@@ -101,7 +102,7 @@ export class ResultWriter {
       const job = jobs.get(offset)
       if (value === null || job === undefined) continue
       results.set(offset, { id: job.id, value })
-      records.push(resultRecord(job.place, value))
+      records.push(resultRecord(job.place, resetCountOf(share.removals), value))
     }
     const copy = { ...target, batch: buildBatch({ records }), isOversized: true }
     const offsets = successes.map(({ offset }) => offset)

@@ -11,7 +11,7 @@ import { recordsAt } from '../delay/source-log.ts'
 import { BLOCK_OFFSETS } from '../jobs/id-pages.ts'
 import { offsetAt } from '../jobs/id-search.ts'
 import { asLeader, CALL_TIMEOUT_MS, type JobParts, place, placeOf, searchAllCommitted } from '../jobs/leader.ts'
-import { decodeResult, type JobResult } from './format.ts'
+import { decodeResult, type JobResult, resetCountIn } from './format.ts'
 import type { ResultWriter } from './result-writer.ts'
 import { JobsChanged, type Outcome, type Place, RENEWAL_MS, Watches, WatchJob } from './watches.ts'
 
@@ -20,9 +20,9 @@ const RETRY_MS = 200
 
 /** `sentAtMs` is only where the search begins, so a wrong clock makes it slower and no less complete. */
 const findRequest = { ...place, id: string(), sentAtMs: float64() }
-const findResponse = { errorCode: int16(), result: bytes({ nullable: true }) }
+const findResponse = { errorCode: int16(), result: bytes({ nullable: true }), resetCount: float64() }
 const FindResult = privateCall('FindResult', versions(0, 0, { flexible: 0 }), findRequest, findResponse)
-const failure = (errorCode: number): Body<typeof findResponse> => ({ errorCode, result: null })
+const failure = (errorCode: number): Body<typeof findResponse> => ({ errorCode, result: null, resetCount: 0 })
 
 export interface WatchedJob extends Place {
   readonly offset: number
@@ -59,8 +59,8 @@ export class Results {
   async find(topic: TopicImage, index: number, id: string, sentAtMs: number) {
     const asked = { ...placeOf(this.#parts, topic, index), id, sentAtMs }
     const response = await this.#parts.calls.toLeader(topic.name, index, FindResult, asked, CALL_TIMEOUT_MS)
-    const { errorCode, result } = response ?? failure(ErrorCode.NOT_LEADER_OR_FOLLOWER)
-    return { errorCode, result: result && decodeResult(result) }
+    const { errorCode, result, resetCount } = response ?? failure(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    return { errorCode, result: result && decodeResult(result), resetCount }
   }
 
   #findHere(partition: Partition, asked: Body<typeof findRequest>): Promise<Body<typeof findResponse> | number> {
@@ -70,13 +70,17 @@ export class Results {
       // A block that is read from its start gets a page, which the searches for its other results use.
       const start = sent - (sent % BLOCK_OFFSETS)
       const offsets: number[] = []
+      let resetCount = 0
       const searchIn = (from: number, end: number) =>
-        search.find(partition, { from, end }, new Set([asked.id]), (_id, { offset }) => void offsets.push(offset))
+        search.find(partition, { from, end }, new Set([asked.id]), (_id, { offset }, headers) => {
+          offsets.push(offset)
+          resetCount = resetCountIn(headers)
+        })
       const isInTime = (await searchIn(start, Infinity)) && (offsets.length > 0 || (await searchIn(0, start)))
       if (!isInTime) return ErrorCode.REQUEST_TIMED_OUT
       const nextTurn = () => new TimeBudget(host, 'bulk', 'reading a result').next()
       const [record] = await recordsAt(partition, offsets.slice(-1), nextTurn)
-      return { errorCode: ErrorCode.NONE, result: record?.value ?? null }
+      return { errorCode: ErrorCode.NONE, result: record?.value ?? null, resetCount }
     })
   }
 

@@ -8,6 +8,7 @@ import { pointsInUse } from '../../metadata/restore-progress.ts'
 import type { TieringContext } from '../context.ts'
 import type { Snapshot } from '../points/snapshot.ts'
 import type { SnapshotStore } from '../points/snapshot-store.ts'
+import { withSafeRemovals } from './safe-removals.ts'
 import type { Source } from './saved-records.ts'
 import { findPoint, withoutDownload } from './selection.ts'
 
@@ -46,6 +47,6 @@ export class DownloadSources {
     const point = findPoint(await this.#snapshots.points(), id)
     if (point === undefined)
       throw new NoSuchPoint(`restore point ${id} is gone; restore its topics from another point, under other names`)
-    return await this.#snapshots.read(point)
+    return withSafeRemovals(await this.#snapshots.read(point), point)
   }
 }

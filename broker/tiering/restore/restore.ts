@@ -47,6 +47,7 @@ import { shortageOfNodes } from './replica-progress.ts'
 import { writeCatalog } from './restored-catalog.ts'
 import { inheritedSettings, keptTiers, restoredRecords } from './restored-metadata.ts'
 import { type PositionsOptions, writePositions } from './restored-positions.ts'
+import { withSafeRemovals } from './safe-removals.ts'
 import { type Source, sizeToRead } from './saved-records.ts'
 import { skipIssuedIds, writeSchemas } from './saved-schemas.ts'
 import { chosenPoint, chosenTime, downloadAnnotations, selected } from './selection.ts'
@@ -127,7 +128,7 @@ export class Restore {
   ): Promise<void> {
     const { host, config, catalog, metadata, signal } = this.#options
     const { point, snapshot: whole } = known ?? (await this.#read())
-    const snapshot = selected(whole, config)
+    const snapshot = withSafeRemovals(selected(whole, config), point)
     await catalog.sync()
     await writePositions({ ...parts, host, config, image: metadata.image, snapshot, signal })
     await this.#writeSchemas(parts.client, snapshot).catch((error: unknown) => {

@@ -10,8 +10,7 @@ import { mapInWindows, OUTER_WINDOW_SIZE } from '../../../host/scheduling/in-win
 import { retry } from '../../../host/scheduling/retry.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { MOVES_TOPIC } from '../../../protocol/internal-topics.ts'
-import { AVAILABLE } from '../../../protocol/share-record-state.ts'
-import { unsavedRemovals } from '../../../protocol/share-removals.ts'
+import { NO_REMOVALS } from '../../../protocol/share-removals.ts'
 import { isSubscriber, owningGroup } from '../../../protocol/subscribers.ts'
 import { partitionKey } from '../../../storage/remote/manifest.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
@@ -129,9 +128,8 @@ async function writeShare({ image, shareState, snapshot }: GroupOptions, share: 
   const { leaderEpoch } = image.topics.byId(topicId)!.partitions[partition]!
   const state = truncated(groupId, saved, endOf(snapshot, topicId, partition)) ?? saved
   const { stateEpoch, removals: ofReset } = checked(await shareState.read(key, leaderEpoch), `group ${groupId}`)
-  // The position was set by a reset, which takes all records before it for skipped. A point of 0.8 has no removals.
-  const ended = state.batches.filter(({ deliveryState }) => deliveryState !== AVAILABLE)
-  const { knownOffset, ranges, resets } = state.removals ?? unsavedRemovals(state.startOffset, ended)
+  // The position was set by a reset, which takes all records before it for skipped.
+  const { knownOffset, ranges, resets } = state.removals ?? NO_REMOVALS
   const removals = ofReset && { ...ofReset, revision: ofReset.revision + 1, knownOffset, ranges, resets }
   for (let from = 0; from === 0 || from < state.batches.length; from += MAX_WRITE_BATCHES) {
     const batches = state.batches.slice(from, from + MAX_WRITE_BATCHES)

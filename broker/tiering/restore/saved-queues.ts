@@ -10,7 +10,13 @@ export interface QueueEntry {
   readonly id: string
   readonly projectId: string
   readonly name: string
-  readonly groups: readonly { readonly id: string; readonly deadLetters: string | null; readonly hasResults?: true }[]
+  readonly mode: string
+  readonly groups: readonly {
+    readonly id: string
+    readonly isBroadcast: boolean
+    readonly deadLetters: string | null
+    readonly hasResults?: true
+  }[]
   readonly download?: QueueDownload
 }
 

@@ -35,8 +35,15 @@ const Topic = Type.Object({
 export type DeclaredTopic = Type.Static<typeof Topic>
 
 // Names replace the ids of other queues, and DMS's own fields are left out where another field has a wider range.
-const { dead_letter_queue_id, allowed_source_ids, redrive_policy, max_consume_count, retention_hours, ...queueFields } =
-  NewQueue.properties
+const {
+  dead_letter_queue_id,
+  allowed_source_ids,
+  redrive_policy,
+  max_consume_count,
+  retention_hours,
+  request_id,
+  ...queueFields
+} = NewQueue.properties
 
 const Group = Type.Object({ ...NewGroups.items.properties, limits: Type.Optional(Limits) })
 

@@ -1,5 +1,6 @@
 // What has become of one message in a group. The delivery state forgets how a message was completed, so an
 // acknowledgement is what remains after the group's label rule, its removals and a search of its dead letters.
+// A result or a dead letter counts only if no reset has brought the message back since.
 
 import { ClientError } from '../../../client/errors.ts'
 import type { ConsumedRecord } from '../../../client/records/record.ts'
@@ -27,9 +28,9 @@ import {
   unknownStatus,
 } from '../jobs/states.ts'
 import { headerText, originOf } from '../message-format.ts'
-import { deadLetterRetentionMs } from '../reconcile/resources.ts'
+import { lettersExpiredUntilMs } from '../reconcile/resources.ts'
 import { expiryMsOf } from '../settings.ts'
-import { deliveryOf, groupState, isOpen, runAt, shareState, skipReason } from './delivery-state.ts'
+import { type Delivery, deliveryOf, groupState, isOpen, runAt, shareState, skipReason } from './delivery-state.ts'
 import { holderNames } from './locks.ts'
 
 export const FATES = [
@@ -81,11 +82,7 @@ interface Evidence {
   /** With `isFresh`, the result must not be older than this call. */
   isCancelled(isFresh: boolean): Promise<boolean>
   findLetter(isWanted: (letter: ConsumedRecord) => boolean): Promise<Letters>
-  /**
-   * The status of a job that is done with a result; undefined if it has none. With `mayBeOutdated`, the
-   * record may have run again since that result, and ended in another way.
-   */
-  findResult?(mayBeOutdated: boolean): Promise<JobStatus | undefined>
+  findResult?(): Promise<{ readonly status: JobStatus; readonly resetCount: number } | undefined>
 }
 
 /** The record's status under the names of fates. `maySeeLetters`: the caller may read the group's dead letters. */
@@ -127,7 +124,7 @@ export async function statusOfRecord(
   record: ConsumedRecord,
   { isCancelled, findLetter, findResult }: Evidence,
 ): Promise<JobStatus> {
-  const { queue, group } = target
+  const { group } = target
   const offset = Number(record.offset)
   const deliveries = await groupState(context, target, record.partition, runAt(offset))
   const { state, run } = deliveryOf(deliveries, offset)
@@ -143,33 +140,47 @@ export async function statusOfRecord(
   if (skipped !== null) return FILTERED[skipped]
   if (state === 'waiting' && !group.isBroadcast) return openStatus(run, String)
   const removals = decodeRemovals(deliveries.removals)
+  const status = await endOf(context, target, record, { state, removals, findLetter })
+  // A job's end is stored a moment after its result, and a reset in between takes the job for skipped.
+  const mayHaveResult = status.state === 'done' || status.state === 'unknown' || status === REMOVED.reset
+  const result = mayHaveResult && deliveries.hasResults ? await findResult?.() : undefined
+  return result === undefined || isResetSince(removals, offset, result.resetCount) ? status : result.status
+}
+
+interface Ended extends Pick<Evidence, 'findLetter'>, Pick<Delivery, 'state'> {
+  readonly removals: Removals | undefined
+}
+
+/** How a record has ended, as far as that is known without its result. */
+async function endOf(
+  context: QueueContext,
+  target: QueueGroup,
+  record: ConsumedRecord,
+  { state, removals, findLetter }: Ended,
+): Promise<JobStatus> {
+  const { queue, group } = target
+  const offset = Number(record.offset)
   const removed = removals?.ranges.find(({ firstOffset, lastOffset }) => firstOffset <= offset && offset <= lastOffset)
-  // A result also shows how the job has ended where the group has forgotten that.
-  const wasReset = removals !== undefined && isResetSince(removals, offset, 0)
-  const orResult = async (status: JobStatus) =>
-    (deliveries.hasResults && (await findResult?.(wasReset && status !== DONE))) || status
-  // The end of a job is stored a moment after its result, and a reset in between takes the job for open.
-  if (removed?.cause === 'reset') return await orResult(REMOVED.reset)
   if (removed !== undefined && removed.cause !== 'unknown') return REMOVED[removed.cause]
-  const ageMs = context.services.host.clock.now() - Number(record.timestamp)
+  const [nowMs, appendedAtMs] = [context.services.host.clock.now(), Number(record.timestamp)]
   if (state !== 'acknowledged' && group.deadLetters !== null) {
     const found = await findLetter((letter) => isOfLastRun(letter, offset, removals))
-    if (found === null) return await orResult(unknownStatus("You may not search the group's dead letters for it."))
+    if (found === null) return unknownStatus("You may not search the group's dead letters for it.")
     if (found.letter !== undefined) return await statusOfLetter(context, target, found.letter)
     if (!found.isComplete) return LETTERS_CUT_SHORT
     // Logs are deleted in segments, so a dead letter can go before its original.
-    if (ageMs >= deadLetterRetentionMs(queue)) return await orResult(UNRECORDED)
+    if (appendedAtMs <= lettersExpiredUntilMs(queue, nowMs)) return UNRECORDED
   }
   if (group.isBroadcast) return unknownStatus('Each subscriber of a broadcast group has a position of its own.')
-  if (removals !== undefined) return await orResult(removed || offset < removals.knownOffset ? UNRECORDED : DONE)
+  if (removals !== undefined) return removed || offset < removals.knownOffset ? UNRECORDED : DONE
   // An ordinary consumer group keeps no removals.
-  const mayHaveExpired = ageMs >= expiryMsOf(queue)
+  const mayHaveExpired = nowMs - appendedAtMs >= expiryMsOf(queue)
   return mayHaveExpired ? UNRECORDED : { state: 'done', detail: 'Acknowledged, unless a reset has skipped it.' }
 }
 
-/** A letter from before a reset says nothing of the deliveries since. One of release 0.7 has no count of resets. */
+/** A letter of release 0.7 has no count of resets. */
 const isOfLastRun = ({ headers }: ConsumedRecord, offset: number, removals: Removals | undefined): boolean =>
-  !removals || !isResetSince(removals, offset, Number(headerText(headers, RESETS_HEADER) ?? MAX_RESET_COUNT))
+  !isResetSince(removals, offset, Number(headerText(headers, RESETS_HEADER) ?? MAX_RESET_COUNT))
 
 /** The status of a job whose record has been deleted, by its last dead letter. */
 export async function statusWithoutRecord(context: QueueContext, target: QueueGroup, letter: ConsumedRecord) {

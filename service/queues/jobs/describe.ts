@@ -1,5 +1,5 @@
-// A job's state in each group, by its id. A redrive or a move task appends a copy with the same id, so the search goes
-// on to the end of the queue if the first record may have left a group in one of these ways.
+// A job's state in each group, by its id. A redrive or a move task appends a copy with the same id, so a job can have
+// several records. The first of them that is open or done tells its state, and otherwise the last one does.
 
 import { MAX_CLOCK_SKEW_MS, timeOfId } from '../../../broker/api/service-port.ts'
 import type { ConsumedRecord } from '../../../client/records/record.ts'
@@ -11,28 +11,20 @@ import type { QueueContext } from '../context.ts'
 import { type Group, type Queue, topicOf } from '../definition.ts'
 import { QueueError } from '../errors.ts'
 import { skipReason } from '../inspect/delivery-state.ts'
-import { isCancellable, LETTERS_CUT_SHORT, type Letters, statusOfRecord, statusWithoutRecord } from '../inspect/fate.ts'
+import { isCancellable, LETTERS_CUT_SHORT, statusOfRecord, statusWithoutRecord } from '../inspect/fate.ts'
 import { originOf } from '../message-format.ts'
 import { findResult } from '../results/read.ts'
-import { type Found, isCancelledNow, type Located, type Lookup, locate, search } from './locate.ts'
+import { type Found, isCancelledNow, type JobRecord, type Located, type Lookup, locate, search } from './locate.ts'
 import { CANCELLED, type JobState, type JobStatus, unknownStatus } from './states.ts'
 
-/** Of a job's records, one in the first of these states tells the job's state. Otherwise the last record does. */
 const OPEN_STATES: readonly JobState[] = ['running', 'retrying', 'waiting', 'delayed']
 const CUT_SHORT = 'The search for the job was cut short. A repeated request searches further.'
 const NO_REPORTS = { last_error: undefined, result: undefined, result_error: undefined, progress: undefined }
 
 interface InGroup {
   readonly status: JobStatus
+  /** The record that tells the status. It is a dead letter if the queue has deleted the original. */
   readonly record: ConsumedRecord | undefined
-  /** The record for which an open job has its status. */
-  readonly open?: ConsumedRecord | undefined
-  /** The job has further records, so the end of that one need not be the job's. */
-  readonly hasOthers?: boolean
-  /** How many of the records with the id are the job's, if the later ones are known to be others. */
-  readonly ownCount?: number | undefined
-  /** A reset has brought the job back, and one of its runs may have left a dead letter. */
-  readonly isReplayed?: boolean
 }
 
 /** Resolves to a record of the job, and to its state in each group that the caller may see. Throws ServiceError. */
@@ -68,14 +60,16 @@ async function examine(lookup: Lookup, queue: Queue, groups: readonly Group[]) {
   const inGroups = () => Promise.all(groups.map((group) => inGroup(lookup, { queue, group }, located)))
   let found = await inGroups()
   const first = located.records[0]?.record
-  if (first !== undefined && timeOfId(lookup.id) !== null && found.some(mayHaveCopy)) {
+  // The search for an id with a time has ended near that time, and a copy can be anywhere after it.
+  if (first !== undefined && timeOfId(lookup.id) !== null && !found.every(({ status }) => isOpenOrDone(status))) {
     const all = await search(lookup, topicOf(queue), Number(first.timestamp) - MAX_CLOCK_SKEW_MS)
     const hasMore = all.records.length > located.records.length
     located = { ...located, ...(hasMore && all), isComplete: all.isComplete }
     if (hasMore) found = await inGroups()
   }
-  const own = located.records.slice(0, Math.max(1, ...found.map(({ ownCount }) => ownCount ?? Infinity)))
-  const record = (own.at(-1) ?? located.delayed)?.record ?? found.find((one) => one.record)?.record
+  const telling = new Set(found.map((one) => one.record))
+  const stored = [located.delayed ?? [], located.records].flat().map((one) => one.record)
+  const record = stored.findLast((one) => telling.has(one)) ?? stored.at(-1) ?? found.find((one) => one.record)?.record
   if (record === undefined) {
     const isComplete = located.isComplete && found.every(({ status }) => status.detail !== CUT_SHORT)
     throw isComplete ? new QueueError('unknown-job') : unavailable(CUT_SHORT)
@@ -88,52 +82,33 @@ async function examine(lookup: Lookup, queue: Queue, groups: readonly Group[]) {
   }
 }
 
-const isOpen = ({ state }: JobStatus): boolean => OPEN_STATES.includes(state)
+export const isOpen = ({ state }: JobStatus): boolean => OPEN_STATES.includes(state)
 
-/** A cancellation spares a copy that a worker holds. */
-const mayHaveCopy = ({ status: { state, deadletter_offset }, isReplayed = false }: InGroup): boolean =>
-  isReplayed ||
-  ['skipped', 'unknown', 'cancelled'].includes(state) ||
-  (state === 'dead' && deadletter_offset === undefined)
+const isOpenOrDone = (status: JobStatus): boolean => isOpen(status) || status.state === 'done'
 
 async function inGroup(lookup: Lookup, target: QueueGroup, { records, delayed }: Located): Promise<InGroup> {
-  const { context } = lookup
-  const statuses: JobStatus[] = []
-  const recordOf = new Map<JobStatus, ConsumedRecord>()
-  let isReplayed = false
-  let ownCount: number | undefined
-  for (const [at, { record, isCancelled: wasCancelled }] of records.entries()) {
-    if (skipReason(target.group, record) === 'other group') continue
-    const isCancelled = async (isFresh: boolean) => wasCancelled || (isFresh && (await isCancelledNow(lookup, record)))
-    const findLetter = async (isWanted: (letter: ConsumedRecord) => boolean): Promise<Letters> => {
-      const found = await lettersOf(lookup, target, record)
-      isReplayed ||= found?.letters.every(isWanted) === false
-      return found && { letter: found.letters.findLast(isWanted), isComplete: found.isComplete }
-    }
-    const status = await statusOfRecord(context, target, record, {
-      isCancelled,
-      findLetter,
-      findResult: (mayBeOutdated) => {
-        isReplayed ||= mayBeOutdated
-        return findResult(lookup, target, record)
-      },
-    })
-    recordOf.set(status, record)
-    // A copy can be cancelled while a worker holds the original, and that worker may then finish the job.
-    if (status !== CANCELLED || statuses.at(-1)?.state !== 'done') statuses.push(status)
-    // A record that is done has left no copy, so a later one has only borrowed an id that was made for this job.
-    if (status.state === 'done' && !isReplayed && timeOfId(lookup.id) !== null) {
-      ownCount = at + 1
-      break
-    }
+  if (delayed !== undefined) {
+    const waiting = { state: 'delayed', detail: 'Not due yet.', attempts: 0, next_at: delayed.dueAtMs } as const
+    return { status: delayed.isCancelled ? CANCELLED : waiting, record: delayed.record }
   }
-  if (delayed?.isCancelled) statuses.push(CANCELLED)
-  else if (delayed) statuses.push({ state: 'delayed', detail: 'Not due yet.', attempts: 0, next_at: delayed.dueAtMs })
-  const open = OPEN_STATES.flatMap((state) => statuses.filter((status) => status.state === state))
-  const status = open[0] ?? statuses.at(-1)
-  if (status === undefined) return await withoutRecord(lookup, target)
-  const openRecord = open[0] && (recordOf.get(status) ?? delayed?.record)
-  return { status, record: undefined, isReplayed, ownCount, open: openRecord, hasOthers: statuses.length > 1 }
+  let last: InGroup | undefined
+  for (const one of records) {
+    if (skipReason(target.group, one.record) === 'other group') continue
+    last = { status: await statusOf(lookup, target, one), record: one.record }
+    if (isOpenOrDone(last.status)) break
+  }
+  return last ?? (await withoutRecord(lookup, target))
+}
+
+function statusOf(lookup: Lookup, target: QueueGroup, { record, isCancelled }: JobRecord): Promise<JobStatus> {
+  return statusOfRecord(lookup.context, target, record, {
+    isCancelled: async (isFresh) => isCancelled || (isFresh && (await isCancelledNow(lookup, record))),
+    findResult: () => findResult(lookup, target, record),
+    async findLetter(isWanted) {
+      const found = await lettersOf(lookup, target, record)
+      return found && { letter: found.letters.findLast(isWanted), isComplete: found.isComplete }
+    },
+  })
 }
 
 async function lettersOf(lookup: Lookup, target: QueueGroup, original: ConsumedRecord) {

@@ -1,5 +1,7 @@
 // Finds the records of a job by its id. An id of version 7 holds the time of its send, so the search begins there, and
 // widens until it finds a record or has covered the whole queue. A wrong clock therefore only makes it slower.
+//
+// Any other id is a producer's own. It is searched for in the whole queue, and names the last message that has it.
 
 import { BROKER, timeOfId } from '../../../broker/api/service-port.ts'
 import { inletName } from '../../../broker/metadata/derived-topics.ts'
@@ -7,11 +9,13 @@ import { readChunks } from '../../../client/records/reader.ts'
 import type { ConsumedRecord } from '../../../client/records/record.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { isKafkaMode } from '../../../protocol/queue-settings.ts'
+import { ONLY_GROUP_HEADER } from '../../../protocol/records/queue-headers.ts'
 import type { ProjectCaller } from '../../caller.ts'
 import { type QueueContext, topicImage } from '../context.ts'
 import { type Queue, topicOf } from '../definition.ts'
 import { kafkaFailure } from '../errors.ts'
 import { atEachLeader } from '../leaders.ts'
+import { lastValue } from '../message-format.ts'
 
 /** Milliseconds before and after the expected time of the append. A search without bounds follows these. */
 const WINDOWS = [
@@ -47,7 +51,7 @@ export interface Found {
 }
 
 export interface Located extends Found {
-  /** The record in the inlet, if the job has not left it. */
+  /** The record in the inlet, if the job has not left it. It has no others then. */
   readonly delayed: JobRecord | undefined
 }
 
@@ -68,15 +72,22 @@ export async function locate(lookup: Lookup, queue: Queue): Promise<Located> {
     const dueAtMs = inInlet.records[0]?.dueAtMs
     const around = sentAtMs === null || dueAtMs === undefined ? window : windowsAround(dueAtMs)[stage]!
     const { records, isComplete } = await search(lookup, topic, ...around)
-    const isFinal = records.length > 0 || !isComplete || stage === sent.length - 1
-    // A record that is due may have reached the topic since the inlet was searched. An older one is another.
-    const hasDueRecord = records.some(({ record }) => record.timestamp >= (delayed?.dueAtMs ?? 0))
-    const isMoved = hasDueRecord && isDue && !delayed?.isCancelled
-    if (isFinal)
-      return { delayed: isMoved ? undefined : delayed, records, isComplete: isComplete && inInlet.isComplete }
+    if (records.length === 0 && isComplete && stage < sent.length - 1) continue
+    const whole = { isComplete: isComplete && inInlet.isComplete }
+    if (delayed !== undefined && !isSuperseded(delayed, isDue, records)) return { ...whole, delayed, records: [] }
+    const start = sentAtMs === null ? records.findLastIndex(({ record }) => !isRedriven(record)) : 0
+    return { ...whole, delayed: undefined, records: records.slice(Math.max(0, start)) }
   }
   throw new Error('assertion: the last search has no bounds')
 }
+
+/** A job that is due may have reached the topic since the inlet was searched. A cancelled one may be sent again. */
+function isSuperseded(delayed: JobRecord, isDue: boolean, records: readonly JobRecord[]): boolean {
+  const sinceMs = delayed.isCancelled ? delayed.record.timestamp : delayed.dueAtMs
+  return (isDue || delayed.isCancelled) && records.some(({ record }) => record.timestamp >= sinceMs)
+}
+
+const isRedriven = ({ headers }: ConsumedRecord): boolean => lastValue(headers, ONLY_GROUP_HEADER) !== undefined
 
 function windowsAround(timeMs: number | null): (readonly [number, number])[] {
   const near = timeMs === null ? [] : WINDOWS.map(([before, after]) => [timeMs - before, timeMs + after] as const)

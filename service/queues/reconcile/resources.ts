@@ -79,6 +79,10 @@ export function wantedTopics(queue: Queue, canBeTiered = false, mayEndStandstill
 
 export const deadLetterRetentionMs = (queue: Queue): number => Math.max(RETENTION_HOURS, queue.retentionHours) * HOUR_MS
 
+/** Dead letters up to this time may have been deleted. */
+export const lettersExpiredUntilMs = (queue: Queue, nowMs: number): number =>
+  Math.max(queue.lettersExpiredUntilMs ?? 0, Math.floor(nowMs) - deadLetterRetentionMs(queue))
+
 /** A dead letter must not expire on its way to another queue. */
 export const expiresDeadLetters = (queue: Queue): boolean => settingsOf(queue).expires && !forwardsDeadLetters(queue)
 

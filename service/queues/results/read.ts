@@ -23,15 +23,15 @@ export function doneWith({ kind, text }: JobResult): JobStatus {
   return { ...DONE, result_error: kind === 'json' ? 'The stored result is not JSON.' : text }
 }
 
-/** Resolves to undefined if the job has no result. Throws ServiceError. */
+/** The record's last result, with the group's count of resets at that time. Throws ServiceError. */
 export async function findResult({ context, caller }: Lookup, { queue, group }: QueueGroup, job: ConsumedRecord) {
   // Either this node has yet to learn of the group's first result, or the topic is a client's (admission.ts).
   if (!group.hasResults) await context.services.catalog.sync()
   if (!context.store.get(queue.id)?.groups.find(({ id }) => id === group.id)?.hasResults) return undefined
   const index = resultIndexOf(queue, job.partition)
   const id = resultIdAt(job)
-  const { result } = await atLeader(context, caller, 'The result cannot be read', async () =>
+  const { result, resetCount } = await atLeader(context, caller, 'The result cannot be read', async () =>
     context.services.results.find(topicImage(context, resultsName(group.id)), index, id, Number(job.timestamp)),
   )
-  return result === null ? undefined : doneWith(result)
+  return result === null ? undefined : { status: doneWith(result), resetCount }
 }

@@ -9,7 +9,7 @@ import { invalid } from '../../errors.ts'
 import type { GroupIds } from '../access.ts'
 import { type QueueContext, topicImage } from '../context.ts'
 import { topicOf } from '../definition.ts'
-import { describeInGroup } from '../jobs/describe.ts'
+import { describeInGroup, isOpen } from '../jobs/describe.ts'
 import type { JobStatus } from '../jobs/states.ts'
 import { resultRefusal } from './admission.ts'
 import { doneWith } from './read.ts'
@@ -48,22 +48,22 @@ export async function waitForJob(
   }
   const backoff = new Backoff(IN_TRANSIT)
   for (let watched = ''; ;) {
-    const { status, open, hasOthers } = await describeInGroup({ context, caller, id }, target)
+    const { status, record } = await describeInGroup({ context, caller, id }, target)
     caller.confirm()
     const leftMs = endMs - host.clock.monotonic()
-    if (open === undefined || leftMs <= 0 || signal.aborted) return status
+    if (record === undefined || !isOpen(status) || leftMs <= 0 || signal.aborted) return status
     const isDelayed = status.state === 'delayed'
     const job = {
       groupId: isDelayed ? DELAYED : target.group.id,
-      topicId: topicImage(context, open.topic).id,
-      index: open.partition,
-      offset: Number(open.offset),
+      topicId: topicImage(context, record.topic).id,
+      index: record.partition,
+      offset: Number(record.offset),
     }
     const dueInMs = isDelayed ? status.next_at! - host.clock.now() : Infinity
     if (watched === JSON.stringify(job)) await sleep(host.timers, Math.ceil(Math.min(leftMs, backoff.next())))
     watched = JSON.stringify(job)
     const result = await results.wait(job, id, Math.min(endMs - host.clock.monotonic(), dueInMs), signal)
     caller.confirm()
-    if (result !== undefined && !hasOthers) return doneWith(result)
+    if (result !== undefined) return doneWith(result)
   }
 }

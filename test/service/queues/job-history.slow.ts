@@ -50,14 +50,79 @@ await t.test('a job is not shown as cancelled while a worker holds its copy', as
   t.strictSame([await cancel(queue, id), await states(queue, id)], [['too_late'], ['running']])
 })
 
-await t.test('a job is not shown as done after a reset while its copy waits', async (t) => {
+await t.test('after a reset of a redriven job, its first record that succeeds gives its result for good', async (t) => {
+  for (const isCopyFirst of [false, true]) {
+    const { queue, group } = await cluster.createQueue({ ...LETTERS, partition_count: 1 })
+    const [id] = await send(queue, { body: 1 })
+    await rejectAll(group)
+    await redrive(group)
+    await reset(group)
+    const [original, copy] = await receive(group)
+    const runs = [
+      [original, 'original'],
+      [copy, 'copy'],
+    ]
+    const shown = []
+    for (const [job, result] of isCopyFirst ? runs.toReversed() : runs) {
+      await answer(group, job, 'success', { result })
+      const now = await status(queue, id)
+      shown.push(now.result ?? now.state)
+    }
+    t.strictSame(shown, [isCopyFirst ? 'running' : 'original', 'original'])
+  }
+})
+
+await t.test('a result from before a reset says nothing of the run after it', async (t) => {
   const { queue, group } = await cluster.createQueue({ ...LETTERS, partition_count: 1 })
-  const [id] = await send(queue, { body: 1 })
+  const ids = await send(queue, { body: 0 }, { body: 1 }, { body: 2 })
+  for (const job of await receive(group)) await answer(group, job, 'success', { result: 'first' })
+  await cluster.ok('POST', `${group}/reset-message-offset`, { message_offset: 1, partition: 0 })
+  await answer(group, (await receive(group, 1))[0], 'success')
+  await reset(group, 'end')
+  const shown = []
+  for (const id of ids) shown.push(await status(queue, id))
+  t.strictSame(
+    shown.map(({ state, result }) => [state, result]),
+    [
+      ['done', 'first'],
+      ['done', undefined],
+      ['skipped', undefined],
+    ],
+  )
+})
+
+await t.test('many resets make no job dead again, and those that bring nothing back cost no result', async (t) => {
+  for (const isBackward of [false, true]) {
+    const { queue, group } = await cluster.createQueue({ ...LETTERS, partition_count: 1 })
+    const [id] = await send(queue, { body: 0 })
+    await rejectAll(group)
+    await reset(group)
+    await answer(group, (await receive(group))[0], 'success', { result: 'kept' })
+    for (let offset = 1; offset <= 10; offset++) {
+      await send(queue, { body: offset })
+      await drain(group)
+      await cluster.ok('POST', `${group}/reset-message-offset`, {
+        message_offset: offset + (isBackward ? 0 : 1),
+        partition: 0,
+      })
+      await drain(group)
+    }
+    t.has(await status(queue, id), isBackward ? { state: 'unknown' } : { state: 'done', result: 'kept' })
+  }
+})
+
+await t.test("a producer's own id names its last message, also after a cancellation", async (t) => {
+  const { queue, group, topic } = await cluster.createQueue({ ...LETTERS, partition_count: 1 })
+  await produce(`${topic}.delayed`, { 'dms.id': 'mine', 'dms.delay.ms': `${HOUR_MS}` })
+  t.strictSame([await cancel(queue, 'mine'), await states(queue, 'mine')], [['cancelled'], ['cancelled']])
+  await produce(topic, { 'dms.id': 'mine' })
+  await drain(group)
+  t.strictSame(await states(queue, 'mine'), ['done'])
+  await produce(topic, { 'dms.id': 'mine' })
   await rejectAll(group)
+  t.strictSame(await states(queue, 'mine'), ['dead'])
   await redrive(group)
-  await reset(group)
-  await cluster.ack(group, await receive(group, 1))
-  t.strictSame(await states(queue, id), ['waiting'])
+  t.strictSame(await states(queue, 'mine'), ['waiting'])
 })
 
 await t.test("a queue's first cancellation holds for a redrive that has already begun", async (t) => {
@@ -140,4 +205,10 @@ await t.test('a dead job is not shown as done once its dead letter has expired',
   await wait(DELETED_MS)
   await cluster.logIn()
   t.strictSame([await states(queue, id), await states(queue, later)], [['unknown'], ['done']])
+  await cluster.ok('PATCH', queue, { retention_seconds: 100 * 3600 })
+  t.strictSame(
+    [await states(queue, id), await states(queue, later)],
+    [['unknown'], ['done']],
+    'with a longer retention',
+  )
 })

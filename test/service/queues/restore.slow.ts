@@ -239,6 +239,55 @@ t.test('a partial point has the cancellations that belong to its records', async
   t.strictSame(await jobs.drain(back.groups[0]), ['delayed', 'waiting'])
 })
 
+t.test('the dead letters and results of a partial point say nothing of the jobs that run again', async (t) => {
+  const { cluster, jobs, call, begin, opened } = await backedUp(1)
+  const { queue, group } = await cluster.createQueue({ name: 'mail', partition_count: 1, ...LETTERS })
+  const ids = await jobs.send(queue, { body: 0 }, { body: 1 }, { body: 2 })
+  await jobs.answer(group, (await jobs.receive(group, 1))[0]!, 'success', { result: 'saved' })
+  await cluster.startNode(2)
+  await createReplicated(await cluster.nodes.connect(1), 'offline', [2])
+  await jobs.wait(3000)
+  await call('take')
+  await cluster.nodes.stop(2)
+  const [failing, succeeding] = await jobs.receive(group)
+  await jobs.answer(group, failing!, 'reject')
+  await jobs.answer(group, succeeding!, 'success', { result: 'ahead' })
+  const { id: point } = await call('take')
+  const back = await opened(await begin('mail', { name: 'copy', point, acceptsGaps: true }))
+  t.strictSame(await jobs.drain(back.groups[0]), [1, 2])
+  const shown = []
+  for (const id of ids) shown.push(await jobs.status(back.queue, id))
+  t.strictSame(
+    shown.map(({ state, result }) => [state, result]),
+    [
+      ['done', 'saved'],
+      ['done', undefined],
+      ['done', undefined],
+    ],
+  )
+})
+
+t.test('the same holds for a queue that is younger than the last complete point', async (t) => {
+  const { cluster, jobs, call, begin, opened } = await backedUp(1)
+  await cluster.startNode(2)
+  await createReplicated(await cluster.nodes.connect(1), 'offline', [2])
+  await jobs.wait(3000)
+  await call('take')
+  await cluster.nodes.stop(2)
+  const { queue, group } = await cluster.createQueue({ name: 'mail', partition_count: 1, ...LETTERS })
+  const ids = await jobs.send(queue, { body: 0 }, { body: 1 })
+  const [failing, succeeding] = await jobs.receive(group)
+  await jobs.answer(group, failing!, 'reject')
+  await jobs.answer(group, succeeding!, 'success', { result: 'ahead' })
+  const { id: point } = await call('take')
+  const back = await opened(await begin('mail', { name: 'copy', point, acceptsGaps: true }))
+  t.strictSame(await jobs.drain(back.groups[0]), [0, 1])
+  for (const id of ids) {
+    const { state, result } = await jobs.status(back.queue, id)
+    t.strictSame([state, result], ['done', undefined])
+  }
+})
+
 t.test('a job whose result was on its way is done in a copy only if the copy has that result', async (t) => {
   for (const isAppended of [false, true]) {
     const { cluster, jobs, call, begin, opened } = await backedUp(1)

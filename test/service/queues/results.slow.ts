@@ -690,7 +690,7 @@ await t.test('a topic that had the name before the first result gives no results
   const id = await finish(created, {})
   const partition = cluster.nodes.services(1).replicas.partition(created.topic, 0)!
   const [job] = await cluster.complete(recordsAt(partition, [0], async () => {}))
-  const forged = resultRecord({ ...job!, partition: 0 }, encodeResult({ kind: 'json', text: '"FORGED"' }))
+  const forged = resultRecord({ ...job!, partition: 0 }, 0, encodeResult({ kind: 'json', text: '"FORGED"' }))
   const client = await cluster.nodes.connect(1)
   for (const index of [0, 1, 2]) await client.produce(name, buildBatch({ records: [forged] }), { index })
   t.strictSame(Object.keys(await cluster.ok('GET', `${group}/jobs/${id}/wait`)), ['state', 'detail'])

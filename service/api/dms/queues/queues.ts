@@ -24,6 +24,7 @@ import { changeOf, OwnSettings, Settings, ShownBackoff, showSettings } from './s
 const MAX_QUEUES = 5000
 const MAX_INSTANCES = 500
 const MAX_DMS_NAME_LENGTH = 64
+const MAX_REQUEST_ID_LENGTH = 128
 const MIB = 1024 * 1024
 const MAX_INT32 = 2 ** 31 - 1
 
@@ -45,6 +46,13 @@ export const NewQueue = Type.Object({
   partition_count: Type.Optional(Type.Integer({ minimum: 1, description: 'At most milena.queues.partitions' })),
   ...Settings.properties,
   groups: Type.Optional(NewGroups),
+  request_id: Type.Optional(
+    Type.String({
+      minLength: 1,
+      maxLength: MAX_REQUEST_ID_LENGTH,
+      description: 'A repeat of the request that has created the queue succeeds too',
+    }),
+  ),
 })
 
 const Created = Type.Object({ id: Type.String(), name: Type.String(), kafka_topic: Type.String() })
@@ -113,7 +121,7 @@ export const definitionRoutes = (context: QueueContext): Route[] => [
     },
     audit: { name: 'createQueue', resources: ({ body }) => [{ type: 'queue', name: body.name }] },
     handle: async ({ caller, body }) => {
-      const queue = await createQueue(context, caller, newQueueOf(body))
+      const queue = await createQueue(context, caller, newQueueOf(body), body.request_id)
       const groups = queue.groups.length === 0 ? undefined : queue.groups.map(({ id, name }) => ({ id, name }))
       const max_attempts = body.defaults && (queue.maxConsumeCount ?? undefined)
       return jsonResponse(201, { id: queue.id, name: queue.name, kafka_topic: topicOf(queue), groups, max_attempts })
