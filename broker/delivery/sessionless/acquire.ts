@@ -67,6 +67,11 @@ export async function acquire(
     sessionless: { lockDurationMs, maxPayloadSize },
   }
   const now = () => host.clock.monotonic()
+  // Under a limit of concurrency, the response must leave within half of the locks' time. Once a lock has ended,
+  // another job may have its place, and giving the record back would no longer undo its attempt.
+  const endMs = lockDurationMs > 0 ? now() + lockDurationMs / 2 : Infinity
+  const leftMs = ({ settings }: SharePartition) =>
+    settings.limits?.countsLocks ? Math.max(0, Math.ceil(endMs - now())) : Infinity
   const { promise: isFetched, resolve } = Promise.withResolvers<void>()
   const fetch = new ShareFetch(targets, limits, replicas.deadlines, responseMemory, now, resolve)
   fetch.start()
@@ -82,7 +87,7 @@ export async function acquire(
   }
   const saves = shares.map(async (share, at) => {
     if (typeof share === 'number') return []
-    const errorCode = await saveDeliveries(host, share, copies[at]!, lockDurationMs)
+    const errorCode = await saveDeliveries(host.timers, share, copies[at]!, lockDurationMs, leftMs(share))
     if (errorCode === ErrorCode.NONE) return copies[at]!
     targets[at]!.errorCode = errorCode
     // The locks may be stored all the same, and the next leader would keep them for a consumer that never got them.
@@ -91,9 +96,10 @@ export async function acquire(
   })
   const records = (await Promise.all(saves)).flatMap((saved, at) => {
     const target = targets[at]!
-    if (saved.length === 0 || !target.permits?.isLate) return saved
+    const share = shares[at]!
+    if (typeof share === 'number' || saved.length === 0 || (leftMs(share) > 0 && !target.permits?.isLate)) return saved
     const offsets = saved.map(({ offset }) => offset)
-    target.share!.giveBack(lock.memberId, offsets)
+    share.giveBack(lock.memberId, offsets)
     target.errorCode = ErrorCode.REQUEST_TIMED_OUT
     return []
   })

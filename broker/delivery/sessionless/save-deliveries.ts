@@ -6,7 +6,7 @@
 // The others are persisted a moment later unless they are acknowledged by then (share/delivery-writes.ts), so a quick
 // consumer pays for no extra write.
 
-import type { Host } from '../../../host/host.ts'
+import type { Timers } from '../../../host/host.ts'
 import { within } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { MAX_VOLATILE_LOCK_MS } from '../share/in-flight/in-flight-records.ts'
@@ -23,12 +23,16 @@ const CAUTIOUS_DELIVERIES = 1000
 /** Records with short locks are delivered after this time even if the coordinator is unavailable. */
 const MAX_WAIT_MS = 2000
 
-/** Resolves to an error code. After an error the records were given back, and must not be delivered. */
+/**
+ * Resolves to an error code, at the latest after `leftMs`, which may be Infinity. After an error the records were given
+ * back, and must not be delivered.
+ */
 export async function saveDeliveries(
-  host: Host,
+  timers: Timers,
   share: SharePartition,
   delivered: readonly LockedRecord[],
   lockDurationMs: number,
+  leftMs: number,
 ): Promise<number> {
   if (delivered.length === 0 || !share.settings.isQueue) return ErrorCode.NONE
   const offsets = delivered.map(({ offset }) => offset)
@@ -38,25 +42,11 @@ export async function saveDeliveries(
   const isPromised = (isFifo || share.partition.leader?.isLeaving) && outlivesLeader(delivered[0]!.memberId)
   if (isPromised || limits?.countsLocks || lockDurationMs > MAX_VOLATILE_LOCK_MS) {
     const saved = share.saveLocks(offsets)
-    const errorCode = await (limits?.countsLocks && lockDurationMs > 0
-      ? withinLock(host, lockDurationMs, saved)
-      : saved)
+    const errorCode = await (leftMs === Infinity ? saved : within(timers, leftMs, saved, ErrorCode.REQUEST_TIMED_OUT))
     if (errorCode !== ErrorCode.NONE) share.giveBack(delivered[0]!.memberId, offsets)
     return errorCode
   }
   if (!isCautious && delivered.every(({ deliveryCount }) => deliveryCount === 1)) return ErrorCode.NONE
-  await within(host.timers, MAX_WAIT_MS, share.trySaving(offsets), undefined)
+  await within(timers, MAX_WAIT_MS, share.trySaving(offsets), undefined)
   return share.errorCode
-}
-
-/**
- * A write may take half of its locks' time. Once a lock has ended, another job may have its place in the group's
- * concurrency, and giving the record back would no longer undo its attempt.
- */
-async function withinLock({ clock, timers }: Host, lockDurationMs: number, saved: Promise<number>): Promise<number> {
-  const limitMs = Math.ceil(lockDurationMs / 2)
-  const endMs = clock.monotonic() + limitMs
-  const errorCode = await within(timers, limitMs, saved, ErrorCode.REQUEST_TIMED_OUT)
-  // After a stall of the process, the write's response can come before the timer.
-  return clock.monotonic() > endMs ? ErrorCode.REQUEST_TIMED_OUT : errorCode
 }

@@ -2,6 +2,7 @@
 // faults.
 
 import t from 'tap'
+import { Limiter } from '../../../broker/delivery/limits/limiter.ts'
 import { MAX_RANGES } from '../../../broker/delivery/share/order/key-index.ts'
 import { SharePartition } from '../../../broker/delivery/share/share-partition.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
@@ -440,6 +441,22 @@ await t.test('a write that outlasts a lock hands out no job, and uses neither an
   t.ok(writes().length >= 1)
   writes.restore()
   t.has(await one.cluster.receive(group, 'time_wait=10'), [{ delivery_count: 1 }])
+})
+
+await t.test('no job is handed out whose lock has ended during the wait for another partition', async (t) => {
+  const { timers } = one.cluster.nodes.simulation.node('workers').host
+  const { queue, group } = await one.limited({ concurrency: 50 }, { partition_count: 2 })
+  for (const key of 'abcdefgh') await one.jobs.send(queue, ...jobsOf(key, 1))
+  const { request } = Limiter.prototype
+  let count = 0
+  const requests = t.capture(Limiter.prototype, 'request', function (...asked) {
+    const permits = request.apply(this, asked)
+    return ++count === 2 ? sleep(timers, 1500).then(() => permits) : permits
+  })
+  const received = await one.cluster.receive(group, 'lock_seconds=1&max_msgs=10&time_wait=10')
+  requests.restore()
+  t.ok(count >= 2 && received.length > 0)
+  for (const { message_id: id } of received) t.equal((await one.jobs.status(queue, id)).state, 'running')
 })
 
 await t.test('a pause for a time ends by itself, is never shortened, and lasts through a restart', async (t) => {
