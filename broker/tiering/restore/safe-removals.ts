@@ -23,8 +23,12 @@ export function withSafeRemovals(snapshot: Snapshot, { timeMs, completeMs }: Res
 /** A queue's group that has no saved position begins before all records, as it would without this state. */
 function unsavedShares(snapshot: Snapshot): SavedShare[] {
   const saved = new Set(snapshot.shares.map(shareKeyOf))
+  // A point of format 1 has the positions of share groups as offsets.
+  const withOffsets = new Set(snapshot.groups.flatMap(({ id, offsets }) => (offsets.length > 0 ? id : [])))
   return savedQueuesOf(snapshot).flatMap(({ entry, topics: [topic] }) => {
-    const groups = entry.groups.filter((one) => !one.isBroadcast && (one.hasResults || one.deadLetters !== null))
+    const groups = entry.groups.filter(
+      (one) => !one.isBroadcast && !withOffsets.has(one.id) && (one.hasResults || one.deadLetters !== null),
+    )
     const partitions = isKafkaMode(entry.mode) ? [] : savedPartitionsOf(snapshot, topic!)
     return partitions.flatMap(({ partition }) =>
       groups
