@@ -31,6 +31,9 @@ const MAX_READ_SIZE = 4 * 1024 * 1024
 /** A leader that is cut off cannot reach its successor, and its caller must not wait long for that. */
 const GIVE_BACK_LIMIT_MS = 1000
 const READER_WAIT_MS = 1000
+/** Of a lock's time. Writes end first, so that a slow partition does not cost the records of the others. */
+const WRITE_SHARE = 1 / 2
+const RESPONSE_SHARE = 3 / 4
 
 /** Releases records at their present leader. */
 type GiveBack = (of: Subscription, records: readonly LockedRecord[]) => Promise<void>
@@ -67,11 +70,13 @@ export async function acquire(
     sessionless: { lockDurationMs, maxPayloadSize },
   }
   const now = () => host.clock.monotonic()
-  // Under a limit of concurrency, the response must leave within half of the locks' time. Once a lock has ended,
-  // another job may have its place, and giving the record back would no longer undo its attempt.
-  const endMs = lockDurationMs > 0 ? now() + lockDurationMs / 2 : Infinity
-  const leftMs = ({ settings }: SharePartition) =>
-    settings.limits?.countsLocks ? Math.max(0, Math.ceil(endMs - now())) : Infinity
+  // Under a limit of concurrency, the response must leave before the locks end. After that another job may have their
+  // place, and giving a record back would no longer undo its attempt.
+  const startMs = now()
+  const leftMs = ({ settings }: SharePartition, lockShare: number) =>
+    settings.limits?.countsLocks && lockDurationMs > 0
+      ? Math.max(0, Math.ceil(startMs + lockDurationMs * lockShare - now()))
+      : Infinity
   const { promise: isFetched, resolve } = Promise.withResolvers<void>()
   const fetch = new ShareFetch(targets, limits, replicas.deadlines, responseMemory, now, resolve)
   fetch.start()
@@ -87,7 +92,7 @@ export async function acquire(
   }
   const saves = shares.map(async (share, at) => {
     if (typeof share === 'number') return []
-    const errorCode = await saveDeliveries(host.timers, share, copies[at]!, lockDurationMs, leftMs(share))
+    const errorCode = await saveDeliveries(host.timers, share, copies[at]!, lockDurationMs, leftMs(share, WRITE_SHARE))
     if (errorCode === ErrorCode.NONE) return copies[at]!
     targets[at]!.errorCode = errorCode
     // The locks may be stored all the same, and the next leader would keep them for a consumer that never got them.
@@ -97,9 +102,15 @@ export async function acquire(
   const records = (await Promise.all(saves)).flatMap((saved, at) => {
     const target = targets[at]!
     const share = shares[at]!
-    if (typeof share === 'number' || saved.length === 0 || (leftMs(share) > 0 && !target.permits?.isLate)) return saved
+    if (
+      typeof share === 'number' ||
+      saved.length === 0 ||
+      (leftMs(share, RESPONSE_SHARE) > 0 && !target.permits?.isLate)
+    )
+      return saved
     const offsets = saved.map(({ offset }) => offset)
-    share.giveBack(lock.memberId, offsets)
+    if (share.records === null) void giveBack(request, saved)
+    else share.giveBack(lock.memberId, offsets)
     target.errorCode = ErrorCode.REQUEST_TIMED_OUT
     return []
   })

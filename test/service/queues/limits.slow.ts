@@ -459,6 +459,18 @@ await t.test('no job is handed out whose lock has ended during the wait for anot
   for (const { message_id: id } of received) t.equal((await one.jobs.status(queue, id)).state, 'running')
 })
 
+await t.test("a partition whose write hangs does not cost a receive the other's jobs", async (t) => {
+  const { queue, group } = await one.limited({ concurrency: 50 }, { partition_count: 2 })
+  for (const key of 'abcdefgh') await one.jobs.send(queue, ...jobsOf(key, 1))
+  const { saveLocks } = SharePartition.prototype
+  const writes = t.capture(SharePartition.prototype, 'saveLocks', function (offsets) {
+    return this.key.partition === 1 ? new Promise(() => {}) : saveLocks.call(this, offsets)
+  })
+  const received = await one.cluster.receive(group, 'lock_seconds=4&max_msgs=10&time_wait=1')
+  writes.restore()
+  t.ok(received.length > 0 && received.length < 8, `${received.length} jobs`)
+})
+
 await t.test('a pause for a time ends by itself, is never shortened, and lasts through a restart', async (t) => {
   const { cluster, jobs, take, limited } = await start(1)
   const { queue, group } = await limited({})
