@@ -31,9 +31,6 @@ const MAX_READ_SIZE = 4 * 1024 * 1024
 /** A leader that is cut off cannot reach its successor, and its caller must not wait long for that. */
 const GIVE_BACK_LIMIT_MS = 1000
 const READER_WAIT_MS = 1000
-/** Of a lock's time. Writes end first, so that a slow partition does not cost the records of the others. */
-const WRITE_SHARE = 1 / 2
-const RESPONSE_SHARE = 3 / 4
 
 /** Releases records at their present leader. */
 type GiveBack = (of: Subscription, records: readonly LockedRecord[]) => Promise<void>
@@ -70,13 +67,11 @@ export async function acquire(
     sessionless: { lockDurationMs, maxPayloadSize },
   }
   const now = () => host.clock.monotonic()
-  // Under a limit of concurrency, the response must leave before the locks end. After that another job may have their
-  // place, and giving a record back would no longer undo its attempt.
-  const startMs = now()
-  const leftMs = ({ settings }: SharePartition, lockShare: number) =>
-    settings.limits?.countsLocks && lockDurationMs > 0
-      ? Math.max(0, Math.ceil(startMs + lockDurationMs * lockShare - now()))
-      : Infinity
+  // Under a limit of concurrency, the response must leave well before the locks end. After that another job may have
+  // their place, and giving a record back would no longer undo its attempt.
+  const deadlineMs = now() + lockDurationMs / 2
+  const leftMs = ({ settings }: SharePartition) =>
+    settings.limits?.countsLocks && lockDurationMs > 0 ? Math.max(0, Math.ceil(deadlineMs - now())) : Infinity
   const { promise: isFetched, resolve } = Promise.withResolvers<void>()
   const fetch = new ShareFetch(targets, limits, replicas.deadlines, responseMemory, now, resolve)
   fetch.start()
@@ -90,30 +85,26 @@ export async function acquire(
     for (const target of targets) releaseAll(target.records)
     fetch.release()
   }
-  const saves = shares.map(async (share, at) => {
-    if (typeof share === 'number') return []
-    const errorCode = await saveDeliveries(host.timers, share, copies[at]!, lockDurationMs, leftMs(share, WRITE_SHARE))
-    if (errorCode === ErrorCode.NONE) return copies[at]!
-    targets[at]!.errorCode = errorCode
-    // The locks may be stored all the same, and the next leader would keep them for a consumer that never got them.
-    if (share.records === null) await within(host.timers, GIVE_BACK_LIMIT_MS, giveBack(request, copies[at]!), undefined)
+  const errorCodes = await Promise.all(
+    shares.map((share, at) =>
+      typeof share === 'number'
+        ? share
+        : saveDeliveries(host.timers, share, copies[at]!, lockDurationMs, leftMs(share)),
+    ),
+  )
+  const undoing: Promise<void>[] = []
+  const records = shares.flatMap((share, at) => {
+    const [target, copied] = [targets[at]!, copies[at]!]
+    if (typeof share === 'number' || copied.length === 0) return []
+    const isLate = leftMs(share) === 0 || target.permits?.isLate
+    target.errorCode = errorCodes[at] || (isLate ? ErrorCode.REQUEST_TIMED_OUT : ErrorCode.NONE)
+    if (target.errorCode === ErrorCode.NONE) return copied
+    undoing.push(undoDeliveries(share, copied, () => giveBack(request, copied)))
     return []
   })
-  const records = (await Promise.all(saves)).flatMap((saved, at) => {
-    const target = targets[at]!
-    const share = shares[at]!
-    if (
-      typeof share === 'number' ||
-      saved.length === 0 ||
-      (leftMs(share, RESPONSE_SHARE) > 0 && !target.permits?.isLate)
-    )
-      return saved
-    const offsets = saved.map(({ offset }) => offset)
-    if (share.records === null) void giveBack(request, saved)
-    else share.giveBack(lock.memberId, offsets)
-    target.errorCode = ErrorCode.REQUEST_TIMED_OUT
-    return []
-  })
+  // The caller's next attempt should find the records.
+  if (records.length === 0 && undoing.length > 0)
+    await within(host.timers, GIVE_BACK_LIMIT_MS, Promise.all(undoing), [])
   for (const { permits } of targets) permits?.onSent(request.confirmsStarts)
   if (records.length === 0) {
     for (const [at, share] of shares.entries()) {
@@ -129,6 +120,18 @@ export async function acquire(
     isThrottled: fetch.throttledTopicId !== null,
     isLimited: targets.some(({ permits }) => permits?.isLimited),
   }
+}
+
+/** The locks may be stored, and the next leader would keep them for a consumer that never got the records. */
+async function undoDeliveries(
+  share: SharePartition,
+  records: readonly LockedRecord[],
+  atNextLeader: () => Promise<void>,
+) {
+  const offsets = records.map(({ offset }) => offset)
+  await share.giveBack(records[0]!.memberId, offsets)
+  // This broker may have learned only from that write that it has been replaced.
+  if (share.records === null) await atNextLeader()
 }
 
 const isReadWithPriorities = (share: SharePartition | number): share is SharePartition =>

@@ -23,10 +23,7 @@ const CAUTIOUS_DELIVERIES = 1000
 /** Records with short locks are delivered after this time even if the coordinator is unavailable. */
 const MAX_WAIT_MS = 2000
 
-/**
- * Resolves to an error code, at the latest after `leftMs`, which may be Infinity. After an error the records were given
- * back, and must not be delivered.
- */
+/** Resolves to an error code, at the latest after `leftMs`. After an error the caller must give the records back. */
 export async function saveDeliveries(
   timers: Timers,
   share: SharePartition,
@@ -42,9 +39,7 @@ export async function saveDeliveries(
   const isPromised = (isFifo || share.partition.leader?.isLeaving) && outlivesLeader(delivered[0]!.memberId)
   if (isPromised || limits?.countsLocks || lockDurationMs > MAX_VOLATILE_LOCK_MS) {
     const saved = share.saveLocks(offsets)
-    const errorCode = await (leftMs === Infinity ? saved : within(timers, leftMs, saved, ErrorCode.REQUEST_TIMED_OUT))
-    if (errorCode !== ErrorCode.NONE) share.giveBack(delivered[0]!.memberId, offsets)
-    return errorCode
+    return await (leftMs === Infinity ? saved : within(timers, leftMs, saved, ErrorCode.REQUEST_TIMED_OUT))
   }
   if (!isCautious && delivered.every(({ deliveryCount }) => deliveryCount === 1)) return ErrorCode.NONE
   await within(timers, MAX_WAIT_MS, share.trySaving(offsets), undefined)

@@ -130,7 +130,7 @@ export class ShareFetchTarget implements PartitionWatcher, ShareWaiter {
 
   /** The records are not sent after all. Those of a limited group must not keep their permits. */
   drop(memberId: string): void {
-    if (this.permits !== null && this.acquired.length > 0) this.share!.giveBack(memberId, this.offsets)
+    if (this.permits !== null && this.acquired.length > 0) void this.share!.giveBack(memberId, this.offsets)
     releaseAll(this.records)
     this.records = NO_RECORDS
     this.acquired = NOTHING
@@ -303,6 +303,9 @@ export class ShareFetch extends Deadline {
     if (records === null || orders === null || share.isReading || target.topicId === this.throttledTopicId) return DONE
     if (share.settings.isPaused && !this.#limits.ignoresPause) return DONE
     if (this.#acquiredCount >= maxRecords || (this.#size > 0 && this.#size >= maxSize)) return DONE
+    // Counted locks of a consumer without a session may be short, and must not end during a wait for another partition.
+    if (this.#limits.sessionless !== undefined && target.readCount === 0 && this.#targets.some(hasCountedLocks))
+      return DONE
     share.followLogStart()
     share.endExpiredLastAttempts()
     const caughtUp = target.hasLookedAhead ? null : orders.lookAhead?.beforeFetch(maxRecords - this.#acquiredCount)

@@ -389,17 +389,18 @@ export class SharePartition {
     return new Promise((resolve) => this.#deliveries!.save(records.takeUnsaved(offsets), resolve))
   }
 
-  /** Undoes deliveries that were not sent. Their write may have taken effect, so another one follows it. */
-  giveBack(memberId: string, delivered: readonly number[]): void {
+  /** Undoes deliveries that were not sent. Their write may have taken effect, so this resolves after another one. */
+  giveBack(memberId: string, delivered: readonly number[]): Promise<void> {
     const { records } = this
-    if (records === null) return
+    if (records === null) return Promise.resolve()
     const offsets = delivered.filter((offset) => records.reclaim(memberId, offset))
     for (const offset of offsets) {
       this.#limiter?.refund(offset)
       records.giveBack(offset)
     }
-    void this.trySaving(offsets)
+    const saved = this.trySaving(offsets)
     this.wake()
+    return saved
   }
 
   /**

@@ -1,6 +1,10 @@
 // A rate limit counts the jobs that a worker has received but not started when their leader or the limits change.
 
 import t from 'tap'
+import { BROKER } from '../../../broker/api/local-client/local-client.ts'
+import { SharePartition } from '../../../broker/delivery/share/share-partition.ts'
+import { startReassignments } from '../../../client/admin/reassignments.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { jobsOf, start } from './limited-cluster.ts'
 
 for (const [periodMs, rate] of [
@@ -43,3 +47,34 @@ await t.test('frequent changes of the limits do not prolong the wait after a res
   }
   t.strictSame([counts[0], counts[3]], [0, 4])
 })
+
+for (const [outcome, errorCode] of [
+  ['fails', ErrorCode.NOT_LEADER_OR_FOLLOWER],
+  ['comes too late', ErrorCode.NONE],
+] as const) {
+  await t.test(`the next leader undoes a stored lock if the response to its write ${outcome}`, async (t) => {
+    const { cluster, jobs, limited } = await start(3)
+    const { nodes } = cluster
+    const limits = { concurrency: 1, rate: '100/s' }
+    const { queue, group, topic } = await limited(limits, { partition_count: 1, max_attempts: 1 })
+    await jobs.send(queue, ...jobsOf('a', 1))
+    const { leader } = nodes.services(1).metadata.image.topics.partition(topic, 0)!
+    const { saveLocks } = SharePartition.prototype
+    const response = Promise.withResolvers<number>()
+    let share: SharePartition | undefined
+    const writes = t.capture(SharePartition.prototype, 'saveLocks', async function (offsets) {
+      await saveLocks.call(this, offsets)
+      share = this
+      return response.promise
+    })
+    const receiving = cluster.begin('GET', `${group}/messages?time_wait=60`, undefined, { node: leader })
+    await nodes.simulation.runUntil(() => share !== undefined)
+    writes.restore()
+    const to = [1, 2, 3].filter((id) => id !== leader)
+    await cluster.complete(startReassignments(nodes.localClient(1).as(BROKER), [{ topic, partition: 0, to }]))
+    await nodes.simulation.runUntil(() => share!.records === null)
+    await jobs.wait(5100)
+    response.resolve(errorCode)
+    t.has((await cluster.complete(receiving)).body, [{ delivery_count: 1 }])
+  })
+}

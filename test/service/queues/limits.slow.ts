@@ -443,9 +443,9 @@ await t.test('a write that outlasts a lock hands out no job, and uses neither an
   t.has(await one.cluster.receive(group, 'time_wait=10'), [{ delivery_count: 1 }])
 })
 
-await t.test('no job is handed out whose lock has ended during the wait for another partition', async (t) => {
+await t.test('a slow request for permits hands out no job whose lock has ended, and uses no attempt', async (t) => {
   const { timers } = one.cluster.nodes.simulation.node('workers').host
-  const { queue, group } = await one.limited({ concurrency: 50 }, { partition_count: 2 })
+  const { queue, group } = await one.limited({ concurrency: 50 }, { partition_count: 2, max_attempts: 1 })
   for (const key of 'abcdefgh') await one.jobs.send(queue, ...jobsOf(key, 1))
   const { request } = Limiter.prototype
   let count = 0
@@ -453,10 +453,15 @@ await t.test('no job is handed out whose lock has ended during the wait for anot
     const permits = request.apply(this, asked)
     return ++count === 2 ? sleep(timers, 1500).then(() => permits) : permits
   })
-  const received = await one.cluster.receive(group, 'lock_seconds=1&max_msgs=10&time_wait=10')
+  const bodies = []
+  for (let round = 0; round < 2; round++) {
+    const received = await one.cluster.receive(group, 'lock_seconds=1&max_msgs=10&time_wait=10')
+    for (const { message_id: id } of received) t.equal((await one.jobs.status(queue, id)).state, 'running')
+    await one.cluster.ack(group, received)
+    bodies.push(...received.map(({ message }) => message.body))
+  }
   requests.restore()
-  t.ok(count >= 2 && received.length > 0)
-  for (const { message_id: id } of received) t.equal((await one.jobs.status(queue, id)).state, 'running')
+  t.equal(bodies.sort().join(''), 'abcdefgh')
 })
 
 await t.test("a partition whose write hangs does not cost a receive the other's jobs", async (t) => {
@@ -466,9 +471,12 @@ await t.test("a partition whose write hangs does not cost a receive the other's 
   const writes = t.capture(SharePartition.prototype, 'saveLocks', function (offsets) {
     return this.key.partition === 1 ? new Promise(() => {}) : saveLocks.call(this, offsets)
   })
-  const received = await one.cluster.receive(group, 'lock_seconds=4&max_msgs=10&time_wait=1')
+  const received = await one.cluster.receive(group, 'lock_seconds=4&max_msgs=10&time_wait=5')
+  await one.cluster.ack(group, received)
+  await one.cluster.call('GET', `${group}/messages?lock_seconds=4&max_msgs=10`)
   writes.restore()
   t.ok(received.length > 0 && received.length < 8, `${received.length} jobs`)
+  t.has(await one.takeAll(group), Array(8 - received.length).fill({ delivery_count: 1 }), 'nor its own an attempt')
 })
 
 await t.test('a pause for a time ends by itself, is never shortened, and lasts through a restart', async (t) => {
