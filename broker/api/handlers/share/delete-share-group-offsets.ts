@@ -9,12 +9,12 @@ import { hasShareGroups, NO_SHARE_GROUPS } from './enabled.ts'
 
 const NO_NAME = apiError(ErrorCode.INVALID_GROUP_ID, 'The group id must not be empty.')
 
-export const deleteShareGroupOffsets = handler('DeleteShareGroupOffsets', async (services, request) => {
+export const deleteShareGroupOffsets = handler('DeleteShareGroupOffsets', async (services, request, { principal }) => {
   if (!hasShareGroups(services)) return { ...NO_SHARE_GROUPS, responses: [] }
   if (request.groupId === '') return { ...NO_NAME, responses: [] }
   const idOf = (name: string) => services.metadata.image.topics.byName(name)?.id
   const topicIds = request.topics.flatMap(({ topicName }) => idOf(topicName) ?? [])
-  const { refusal, codes } = await deleteShareState(services, request.groupId, topicIds)
+  const { refusal, codes } = await deleteShareState(services, principal, request.groupId, topicIds)
   if (refusal !== null) return { ...refusal, responses: [] }
   const responses = request.topics.map(({ topicName }) => {
     const topicId = idOf(topicName)

@@ -92,11 +92,15 @@ export interface Deletion {
   readonly groupEpoch: number
 }
 
-/** Marks topics as being deleted. `topicIds` is null for all topics, when the group itself is to be deleted. */
+/**
+ * Marks topics as being deleted. `topicIds` is null for all topics, when the group itself is to be deleted. A refusal
+ * for any topic leaves all of them.
+ */
 export function beginDeletion(
   machine: GroupMachine,
   groupId: string,
   topicIds: readonly string[] | null,
+  refusalOf: (topicName: string) => ApiError | null,
   reply: Reply<Deletion>,
 ): GroupOutcome {
   const group = shareGroup(machine, groupId)
@@ -111,6 +115,8 @@ export function beginDeletion(
     const interrupted = state.deleting.get(topicId)
     const name = initialized?.name ?? initializing?.name ?? interrupted
     if (name === undefined) continue
+    const refusal = refusalOf(name)
+    if (refusal !== null) return reply.only({ refusal, topics: new Map(), groupEpoch: -1 })
     const partitions = new Set([...(initialized?.partitions ?? []), ...(initializing?.partitions ?? [])])
     const count = interrupted === undefined ? 0 : machine.topics.partitionCount(name)
     for (let index = 0; index < count; index++) partitions.add(index)
