@@ -53,7 +53,13 @@ export async function acquire(
     if (busy === undefined) break
     await whenProgressed(host, busy, READER_WAIT_MS)
   }
-  const targets = shares.map((share, at) => new ShareFetchTarget(request.topicId, request.partitions[at]!, share))
+  const targets = shares.map((share, at) => {
+    return new ShareFetchTarget(
+      request.topicId,
+      request.partitions[at]!,
+      isStalled(share) ? ErrorCode.REQUEST_TIMED_OUT : share,
+    )
+  })
   const lock = newLock(context, lockDurationMs, request.holder, request.keepsExpiredLastAttempt && lockDurationMs > 0)
   const limits = {
     memberId: lock.memberId,
@@ -129,10 +135,16 @@ async function undoDeliveries(
   atNextLeader: () => Promise<void>,
 ) {
   const offsets = records.map(({ offset }) => offset)
+  share.undoingCount++
   await share.giveBack(records[0]!.memberId, offsets)
+  share.undoingCount--
   // This broker may have learned only from that write that it has been replaced.
   if (share.records === null) await atNextLeader()
 }
+
+/** Under a concurrency a receive locks in one partition, and must not pick one whose writes still hang. */
+const isStalled = (share: SharePartition | number): boolean =>
+  typeof share !== 'number' && share.undoingCount > 0 && share.settings.limits?.countsLocks === true
 
 const isReadWithPriorities = (share: SharePartition | number): share is SharePartition =>
   typeof share !== 'number' && share.isReading && share.partition.log.config.hasPriorities

@@ -117,6 +117,8 @@ export class SharePartition {
   recordSize = RECORD_SIZE
   /** The records that consumers without a session have acquired since the state was loaded. */
   deliveredCount = 0
+  /** The responses to such consumers that were undone, and whose undoing is still being written. */
+  undoingCount = 0
   /** The log's end offset when the load began. No earlier leader or process has delivered a record from there on. */
   readonly endAtLoad: number
   readonly #waiters = new Set<ShareWaiter>()

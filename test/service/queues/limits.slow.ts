@@ -2,6 +2,7 @@
 // faults.
 
 import t from 'tap'
+import { ShareStateClient } from '../../../broker/coordinator/share/share-state-client.ts'
 import { Limiter } from '../../../broker/delivery/limits/limiter.ts'
 import { MAX_RANGES } from '../../../broker/delivery/share/order/key-index.ts'
 import { SharePartition } from '../../../broker/delivery/share/share-partition.ts'
@@ -464,19 +465,27 @@ await t.test('a slow request for permits hands out no job whose lock has ended, 
   t.equal(bodies.sort().join(''), 'abcdefgh')
 })
 
-await t.test("a partition whose write hangs does not cost a receive the other's jobs", async (t) => {
-  const { queue, group } = await one.limited({ concurrency: 50 }, { partition_count: 2 })
-  for (const key of 'abcdefgh') await one.jobs.send(queue, ...jobsOf(key, 1))
-  const { saveLocks } = SharePartition.prototype
-  const writes = t.capture(SharePartition.prototype, 'saveLocks', function (offsets) {
-    return this.key.partition === 1 ? new Promise(() => {}) : saveLocks.call(this, offsets)
-  })
-  const received = await one.cluster.receive(group, 'lock_seconds=4&max_msgs=10&time_wait=5')
-  await one.cluster.ack(group, received)
-  await one.cluster.call('GET', `${group}/messages?lock_seconds=4&max_msgs=10`)
-  writes.restore()
-  t.ok(received.length > 0 && received.length < 8, `${received.length} jobs`)
-  t.has(await one.takeAll(group), Array(8 - received.length).fill({ delivery_count: 1 }), 'nor its own an attempt')
+await t.test("a partition whose writes hang holds up no other's jobs, and costs its own no attempt", async (t) => {
+  for (const priorities of [false, true]) {
+    for (const stalled of [0, 1]) {
+      const { queue, group } = await one.limited({ concurrency: 50 }, { partition_count: 2, priorities })
+      for (const key of 'abcdefgh') await one.jobs.send(queue, ...jobsOf(key, 1))
+      const { write } = ShareStateClient.prototype
+      const healed = Promise.withResolvers<void>()
+      const writes = t.capture(ShareStateClient.prototype, 'write', async function (key, change) {
+        if (key.partition === stalled && change.batches.length > 0) await healed.promise
+        return write.call(this, key, change)
+      })
+      const received = await one.cluster.receive(group, 'lock_seconds=4&max_msgs=10&time_wait=5')
+      await one.cluster.ack(group, received)
+      await one.cluster.call('GET', `${group}/messages?lock_seconds=4&max_msgs=10`)
+      writes.restore()
+      healed.resolve()
+      await one.jobs.wait(100)
+      t.ok(received.length > 0 && received.length < 8, `${received.length} jobs`)
+      t.has(await one.takeAll(group), Array(8 - received.length).fill({ delivery_count: 1 }))
+    }
+  }
 })
 
 await t.test('a pause for a time ends by itself, is never shortened, and lasts through a restart', async (t) => {
