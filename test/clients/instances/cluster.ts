@@ -149,7 +149,8 @@ export async function cluster(report: Report): Promise<void> {
   await report.check('brokers that start without the third admit users only after the confirmation', async () => {
     const describe = async (user: string) =>
       await connected((await kafka(user, { retry: { retries: 2 } })).admin(), (one) => one.describeCluster())
-    await api.ok('POST', `${path}/users`, { user_name: 'other', user_passwd: PASSWORD })
+    // The node that was just killed may have had the instance's controller.
+    await retried(() => api.ok('POST', `${path}/users`, { user_name: 'other', user_passwd: PASSWORD }))
     await eventually('the new user', () => describe('other'))
     const killed = [nodes[0]!, nodes[2]!].flatMap((node) => node.brokerPids(id))
     for (const pid of killed) process.kill(pid, 'SIGKILL')
