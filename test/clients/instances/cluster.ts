@@ -149,8 +149,9 @@ export async function cluster(report: Report): Promise<void> {
   await report.check('brokers that start without the third admit users only after the confirmation', async () => {
     const describe = async (user: string) =>
       await connected((await kafka(user, { retry: { retries: 2 } })).admin(), (one) => one.describeCluster())
-    // The node that was just killed may have had the instance's controller.
-    await retried(() => api.ok('POST', `${path}/users`, { user_name: 'other', user_passwd: PASSWORD }))
+    // The node that was just killed may have had the instance's controller, and a new topic shows that there is one.
+    await retried(async () => createTopic(await kafka(), 'after-failover'))
+    await api.ok('POST', `${path}/users`, { user_name: 'other', user_passwd: PASSWORD })
     await eventually('the new user', () => describe('other'))
     const killed = [nodes[0]!, nodes[2]!].flatMap((node) => node.brokerPids(id))
     for (const pid of killed) process.kill(pid, 'SIGKILL')

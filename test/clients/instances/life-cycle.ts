@@ -4,7 +4,6 @@ import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { INSTANCE_ERROR } from '../../../service/api/dms/instances/errors.ts'
-import { JOURNAL_MARKER } from '../../../storage/file-names.ts'
 import { LOGIN } from '../dms/session.ts'
 import type { Report } from '../harness.ts'
 import { connected, consume, createTopic, kafkaOf, PASSWORD, produce } from './kafka.ts'
@@ -83,11 +82,8 @@ export async function lifeCycle(report: Report): Promise<void> {
     assert.deepEqual(processFile(pid!, 'cmdline').split('\0').slice(3), ['serve', `--data=${directory}/data`, ''])
     assert.doesNotMatch(processFile(pid!, 'environ'), /KAFKA_/)
     assert.match(readFileSync(join(directory, 'broker.log'), 'utf8'), /ready in \d+ ms/)
-    // The journal's marker is meant to stop Kafka, and comes and goes while the node runs.
-    const others = readdirSync(node.dataPath, { withFileTypes: true }).filter(
-      (entry) => entry.isDirectory() && entry.name !== JOURNAL_MARKER,
-    )
-    for (const { name } of others) assert.match(name, /^[\w.-]+-\d+$/, `Kafka takes only partitions there: ${name}`)
+    const others = readdirSync(node.dataPath, { withFileTypes: true }).filter((entry) => entry.isDirectory())
+    for (const { name } of others) assert.match(name, /^[\w.-]+-\d+$/, `Kafka takes only partitions there, not ${name}`)
   })
 
   await report.check('bad orders get their codes and create nothing', async () => {
