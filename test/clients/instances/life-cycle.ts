@@ -82,8 +82,6 @@ export async function lifeCycle(report: Report): Promise<void> {
     assert.deepEqual(processFile(pid!, 'cmdline').split('\0').slice(3), ['serve', `--data=${directory}/data`, ''])
     assert.doesNotMatch(processFile(pid!, 'environ'), /KAFKA_/)
     assert.match(readFileSync(join(directory, 'broker.log'), 'utf8'), /ready in \d+ ms/)
-    const others = readdirSync(node.dataPath, { withFileTypes: true }).filter((entry) => entry.isDirectory())
-    for (const { name } of others) assert.match(name, /^[\w.-]+-\d+$/, `Kafka takes only partitions there, not ${name}`)
   })
 
   await report.check('bad orders get their codes and create nothing', async () => {
@@ -148,6 +146,16 @@ export async function lifeCycle(report: Report): Promise<void> {
     await api.ok('POST', `${secondPath}/autotopic`, { enable_auto_topic: true })
     await produce(kafkaOf(second), 'unasked', ['a'])
     assert.equal((await connected(kafkaOf(second).admin(), (admin) => admin.fetchTopicOffsets('unasked'))).length, 3)
+  })
+
+  // While the node runs, the journal's marker is meant to keep Kafka out.
+  await report.check("a stopped node's directory has no folder that Kafka refuses", async () => {
+    await node.kill('SIGTERM')
+    const folders = readdirSync(node.dataPath, { withFileTypes: true }).filter((entry) => entry.isDirectory())
+    await node.start()
+    for (const { instance_id } of [first, second]) await api.status(instance_id, 'RUNNING')
+    assert.notDeepEqual(folders, [])
+    for (const { name } of folders) assert.match(name, /^[\w.-]+-\d+$/)
   })
 
   await report.check('deletion leaves no process and no directory', async () => {
