@@ -42,13 +42,11 @@ export interface Request {
 interface Node {
   readonly url: URL
   readonly agent: http.Agent
-  /** The node with the lowest value gets the next request. */
-  avoidUntilMs: number
+  /** The node with the lowest value gets the next request, so no node is asked again before all others have failed. */
+  failedAtMs: number
   isUntrusted: boolean
 }
 
-/** Asking a frozen node costs a whole timeout, so for this long even nodes that return errors are preferred. */
-const AVOID_SILENT_MS = 30_000
 /** Below the 75 s after which a node closes an idle connection, and the 60 s of common load balancers. */
 const IDLE_MS = 50_000
 /** How long a node may take to close its side of an abandoned request. */
@@ -98,7 +96,7 @@ export class Connection {
     this.#nodes = urls.map((url) => {
       const agent = isHttps(url) ? new https.Agent(agentOptions) : new http.Agent(agentOptions)
       // A random first choice spreads clients over the nodes.
-      return { url, agent, avoidUntilMs: -Math.random(), isUntrusted: false }
+      return { url, agent, failedAtMs: -Math.random(), isUntrusted: false }
     })
     this.#queuesPath = `/v2/${encodeURIComponent(options.project ?? variable('MILENA_PROJECT') ?? 'default')}/queues`
     const authorization = `Basic ${Buffer.from(`${accessKey}:${secretKey}`).toString('base64')}`
@@ -135,7 +133,7 @@ export class Connection {
 
   /** Makes one attempt, and resolves to the response's JSON. `path` follows `/queues`. Rejects with ServiceError. */
   async request<Response>(request: Request): Promise<Response> {
-    const node = this.#nodes.reduce((best, one) => (one.avoidUntilMs < best.avoidUntilMs ? one : best))
+    const node = this.#nodes.reduce((best, one) => (one.failedAtMs < best.failedAtMs ? one : best))
     try {
       const { status, body } = await this.#exchange(node, request)
       node.isUntrusted = false
@@ -150,7 +148,7 @@ export class Connection {
       const advice = json.code === WRONG_PROJECT ? ' Check MILENA_PROJECT.' : status === 401 ? this.#keyAdvice : ''
       throw new ServiceError(`${what}: ${json.message}${advice}`, { status, code: json.code })
     } catch (error) {
-      if (isTransient(error) && !request.signal?.aborted) node.avoidUntilMs = Math.max(node.avoidUntilMs, nowMs())
+      if (isTransient(error) && !request.signal?.aborted) node.failedAtMs = nowMs()
       throw error
     }
   }
@@ -176,7 +174,6 @@ export class Connection {
       // After a stall of this process, timers run before what has arrived meanwhile is read.
       await nextTurn()
       if (isOver || progress() !== before) return
-      if (!signal?.aborted) node.avoidUntilMs = nowMs() + AVOID_SILENT_MS
       this.#link.onTimeout(bytes.length, allowedMs)
       outgoing.destroy(new Error(`no response within ${allowedMs} ms`))
     }

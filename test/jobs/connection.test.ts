@@ -53,6 +53,14 @@ t.test('a client leaves a node whose proxy has no route', async (t) => {
   t.equal(await storedCount({ name }), 24)
 })
 
+t.test('a client returns to nodes that were silent once, while another one is down', async (t) => {
+  const { name } = await newQueue()
+  const slowOnce = (count = 0) => newProxy(() => (++count === 1 ? 'hang' : 'pass'))
+  const urls = [await slowOnce(), await slowOnce(), await newProxy(() => [502, 'Bad Gateway'])]
+  await new Queue(name, { connection: { ...connection, urls, timeoutMs: 1000, retryMs: 20_000 } }).send(1)
+  t.equal(await storedCount({ name }), 1)
+})
+
 t.test('the first request is small, and after a timeout it is repeated whole', async (t) => {
   const [{ name }, counts] = [await newQueue(), []]
   const urls = await newProxy(({ body }) => (counts.push(JSON.parse(body).messages.length) === 1 ? 'hang' : 'pass'))
