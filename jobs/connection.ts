@@ -168,6 +168,11 @@ export class Connection {
       headers: this.#headers,
     })
     let isOver = false
+    // This counts after an abort too, or a client with only short waits would stay at a frozen node.
+    const giveUp = (reason: string) => {
+      node.failedAtMs = nowMs()
+      outgoing.destroy(new Error(reason))
+    }
     const onSilence = async (socket: Socket) => {
       const progress = () => `${socket.connecting} ${socket.bytesRead}`
       const before = progress()
@@ -175,7 +180,7 @@ export class Connection {
       await nextTurn()
       if (isOver || progress() !== before) return
       this.#link.onTimeout(bytes.length, allowedMs)
-      outgoing.destroy(new Error(`no response within ${allowedMs} ms`))
+      giveUp(`no response within ${allowedMs} ms`)
     }
     outgoing.on('socket', (socket) => {
       // The timer of a socket starts again whenever bytes move, and no test can fake it.
@@ -187,7 +192,7 @@ export class Connection {
     const hangUp = () => {
       allowedMs = HANG_UP_MS
       if (outgoing.writableFinished) outgoing.socket!.end().setTimeout(allowedMs)
-      else outgoing.destroy(new Error('the call is abandoned'))
+      else giveUp('the call is abandoned')
     }
     signal?.addEventListener('abort', hangUp)
     const response = new Promise<{ status: number; body: string }>((resolve, reject) => {

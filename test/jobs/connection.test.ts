@@ -1,8 +1,10 @@
+import { once } from 'node:events'
+import { createServer } from 'node:net'
 import { Queue } from 'milena/jobs'
 import t from 'tap'
 import { Link } from '../../jobs/link.ts'
 import { normalUrls } from '../../jobs/variables.ts'
-import { until } from '../harness/until.ts'
+import { eventually, until } from '../harness/until.ts'
 import { startSetting } from './setting.ts'
 
 const { connection, newQueue, newWorker, newProxy, storedCount } = await startSetting(t)
@@ -59,6 +61,23 @@ t.test('a client returns to nodes that were silent once, while another one is do
   const urls = [await slowOnce(), await slowOnce(), await newProxy(() => [502, 'Bad Gateway'])]
   await new Queue(name, { connection: { ...connection, urls, timeoutMs: 1000, retryMs: 20_000 } }).send(1)
   t.equal(await storedCount({ name }), 1)
+})
+
+t.test('a client leaves a frozen node although all its waits end before their requests time out', async (t) => {
+  const frozen = createServer({ pauseOnConnect: true }, (socket) => t.teardown(() => socket.destroy()))
+  await once(frozen.listen(0, '127.0.0.1'), 'listening')
+  t.teardown(() => frozen.close())
+  const queue = await newQueue()
+  newWorker(t, queue, () => 'done')
+  const id = await queue.send(1)
+  await queue.wait(id)
+  // Each client begins at a random node.
+  const results = Array.from({ length: 12 }, () => {
+    const urls = [`127.0.0.1:${frozen.address().port}`, connection.urls]
+    const client = new Queue(queue.name, { connection: { ...connection, urls } })
+    return eventually('the result', () => client.wait(id, { timeoutMs: 100 }), { limitMs: 20_000 })
+  })
+  t.strictSame(await Promise.all(results), Array(12).fill('done'))
 })
 
 t.test('the first request is small, and after a timeout it is repeated whole', async (t) => {
